@@ -100,7 +100,7 @@ choice! {
 }
 
 settings! {
-    /// The keys that the frozen [`Parameters`] cannot take as fields.
+    /// The settings that were added after [`Parameters`] was frozen, and so cannot be its fields.
     struct ExtraParameters {
         /// Which of equally good workers gets a task (`shortest-queue`, `least-loaded`, `power-of-d`). Default: `random`.
         ties: Option<Ties> = None;
@@ -176,7 +176,6 @@ pub struct Rules {
     pub(super) hub: Parameters,
     trust_parameters: trust::Parameters,
     pub(super) decisions: u32,
-    /// Whether these rules come from a log or a snapshot.
     is_logged: bool,
     /// The validation policies, one for each of [`Validation::ALL`].
     policies: Vec<Policy>,
@@ -316,7 +315,6 @@ impl Rules {
         self.decisions >= 10 && self.topology.moves_data
     }
 
-    /// Whether the policies that balance load choose randomly among equally good workers.
     pub(super) const fn breaks_ties_randomly(&self) -> bool {
         self.decisions >= 10 && !self.hub.breaks_ties_by_lowest_id()
     }
@@ -335,7 +333,6 @@ impl Rules {
         )
     }
 
-    /// Whether the runs of a program are judged only if their outputs must be equal.
     pub(super) const fn judges_only_compared_runs(&self) -> bool {
         self.decisions >= 10
     }
@@ -345,7 +342,6 @@ impl Rules {
         self.decisions >= 2
     }
 
-    /// Whether the data of a planned task are on their way before it starts.
     pub(super) const fn prefetches_data(&self) -> bool {
         self.decisions >= 2
     }

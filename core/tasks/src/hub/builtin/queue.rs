@@ -163,7 +163,7 @@ impl Queue {
         shapes.any(|shape| shape.spans || by_room && Some(room(shape)) != first)
     }
 
-    /// Marks the sub-queues whose tasks may span several workers, which the encoding leaves out.
+    /// Marks the sub-queues whose tasks may span several workers. Snapshots do not store this flag.
     pub(in crate::hub) fn mark_spanning(&mut self, spanning: &[LaneId]) {
         for id in spanning {
             if let Some(lane) = self.lanes.get_mut(id) {
@@ -184,13 +184,13 @@ impl Queue {
         id
     }
 
-    /// Allocates a key that sorts after all that this counter has given to tasks in the queues of workers.
+    /// Allocates the key for the next position in a worker's queue. Each key is higher than the previous one.
     pub(in crate::hub) fn next_arrival_key(&mut self) -> Key {
         self.next_place += 1;
         Key(self.next_place.into())
     }
 
-    /// Uncounts a finished task, and removes its sub-queue if that was the last one.
+    /// Decrements a sub-queue's count of unfinished tasks, and removes the sub-queue at zero.
     pub(in crate::hub) fn remove_open_task(&mut self, id: LaneId) {
         let Some(lane) = self.lanes.get_mut(&id) else { return };
         lane.open = lane.open.saturating_sub(1);

@@ -22,7 +22,6 @@ struct BatchDecision {
     starts: bool,
 }
 
-/// The size of the policy's input, for the message of a failed call.
 #[derive(Debug)]
 #[expect(dead_code, reason = "only messages read the fields")]
 struct BatchInputSize {
@@ -55,7 +54,6 @@ impl Transition<'_> {
         self.needs_queue_pass = false;
     }
 
-    /// Starts the tasks at the heads of the workers' queues, as far as there is free capacity.
     fn start_worker_queue_heads(&mut self) {
         while !self.available_workers.is_empty() {
             for who in mem::take(&mut self.available_workers) {

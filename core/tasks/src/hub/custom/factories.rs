@@ -52,7 +52,6 @@ impl Rules {
         self.factories.iter().flat_map(|factories| factories.identities())
     }
 
-    /// Whether this event holds the rules of a hub with other custom policies.
     pub(crate) fn has_other_policies(&self, event: &Event) -> bool {
         matches!(event, Event::Rules { hub, .. } if PolicyFactories::parameters_in(self.factories.as_deref(), hub).is_none())
     }

@@ -109,8 +109,8 @@ impl CustomPolicies {
         }))
     }
 
-    /// Derives the times of assignments and delays from the alarms. After a change of `lease`, the times of running copies are off by that
-    /// change, but equal on all replicas.
+    /// Rebuilds the assignment times of copies and the wake-up times of policies from the alarms. If the parameter `lease` has changed,
+    /// the assignment times are off by that change, but equal on all replicas.
     pub(super) fn index_alarms(&mut self, rules: &Rules, state: &State) {
         let lease_of = |copy: CopyId| {
             let assignment =

@@ -56,7 +56,6 @@ impl Transition<'_> {
         notify_policies!(self, custom.on_result(&task, &result));
     }
 
-    /// Reports all leased copies of a task as revoked.
     pub(in crate::hub) fn notify_revoked(&mut self, id: TaskId) {
         if self.custom.is_some()
             && let Some(task) = self.state.tasks.get(&id)

@@ -27,7 +27,7 @@ impl Transition<'_> {
         self.call_key_policy(&task, 1)
     }
 
-    /// The key that the custom queue policy gives a workflow of `count` tasks from `first` on, which `whole` sums up.
+    /// The custom queue policy's key for a workflow of `count` tasks from `first` on. `whole` describes the workflow as one task.
     pub(in crate::hub) fn custom_workflow_key(
         &mut self,
         first: TaskId,
@@ -83,7 +83,7 @@ impl Transition<'_> {
         Some(Key::of(position))
     }
 
-    /// Records the tuple of `count` tasks from `first` on, and returns their key.
+    /// Records the tuple key that `count` tasks from `first` on share, and returns the integer queue key that stands for it.
     fn key_of_tuple(&mut self, tuple: &Tuple, first: TaskId, count: usize) -> Option<Key> {
         loop {
             let custom = self.custom.as_deref_mut()?;

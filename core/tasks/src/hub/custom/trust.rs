@@ -167,7 +167,7 @@ impl Transition<'_> {
         has_barred
     }
 
-    /// Offers work to idle workers again, once the hub knows its first answer. The policy may have insisted on a spot-check for them.
+    /// Offers work to idle workers once the first spot-check is available, because a custom trust policy may have required one.
     pub(in crate::hub) fn offer_work_to_idle_workers(&mut self) {
         if self.custom.as_ref().is_some_and(|custom| custom.trust.is_some()) {
             let idle = self.state.workers.by_most_free_cores().filter(|(who, worker)| {

@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 use crate::hub::TaskId;
 use crate::policy::Tuple;
 
-/// The exclusive bound on the magnitude of the positions of finite keys.
+/// The exclusive limit on the absolute value of a finite tuple key's position.
 pub(super) const POSITION_MAX: i128 = 1 << 105;
 /// The distance between neighbouring tuples after a renumbering, and between a new first or last tuple and its neighbour.
 const POSITION_SPACING: i128 = 1 << 72;
-/// The maximum distance of a tuple between two others from the smaller one. It is small, because keys mostly grow with time.
+/// The maximum gap between an inserted tuple's position and its predecessor's. It is small, because keys mostly grow with time.
 const INSERT_GAP_MAX: i128 = 1 << 48;
 
 /// The tuple keys of unfinished tasks, and their integer positions in the queue.

@@ -48,7 +48,6 @@ pub(in crate::hub) struct DataLosses {
     erased: OrderedMap<NodeId, DiskReplacement>,
     /// The open recomputation of each lost task.
     pub(in crate::hub) recomputations: OrderedMap<TaskId, TaskId>,
-    /// The number of recomputations so far.
     pub(super) count: u64,
     /// Pairs of a task whose result is lost, and a task that waits for that result.
     pub(super) readers: OrderedSet<(TaskId, TaskId)>,

@@ -47,7 +47,7 @@ impl State {
         lost.map(|piece| job.writer_of(piece.id)).collect()
     }
 
-    /// Whether a worker may have got the input and the edges of a task already.
+    /// Whether a worker may already have received a task's input and the outputs of its dependencies.
     fn may_have_received_data(&self, id: TaskId, task: &Task) -> bool {
         task.live > 0 || task.place.is_some() || !task.bound.is_empty() && self.jobs.origin_of(id).is_some()
     }
@@ -210,7 +210,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Ends a task's wait for the matching writers. Returns the cancellations of the recomputations that nobody needs any more.
+    /// Ends a task's wait for the lost results of the selected tasks. Returns the cancellations of recomputations that no task needs.
     fn stop_awaiting(
         &mut self,
         reader: TaskId,

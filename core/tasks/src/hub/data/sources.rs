@@ -49,7 +49,7 @@ pub(crate) enum DataId {
     },
 }
 
-/// The data of one transfer.
+/// A piece of data that is moved in one transfer.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 pub(crate) struct Piece {
     pub(crate) id: DataId,
@@ -92,7 +92,7 @@ impl ResolvedSources {
 }
 
 impl JobData {
-    /// The task that writes the data with this id. `None` if no task writes them for another, as with an input.
+    /// The task that writes the data with this id. `None` for data that do not pass between tasks, such as an input.
     pub(super) fn writer_of(&self, id: DataId) -> Option<TaskId> {
         match id {
             DataId::Edge { from, .. } => Some(from),
@@ -106,7 +106,7 @@ impl JobData {
 }
 
 impl Hub {
-    /// All data of a copy, wherever they are.
+    /// All data that a copy needs, including those that its worker already has.
     pub(crate) fn data_of(&self, copy: CopyId) -> MissingData {
         let state = &self.state;
         let pieces = match state.assignment(copy) {
@@ -176,8 +176,8 @@ impl Hub {
         }
     }
 
-    /// The registered holders of a piece besides `first`, in the order in which a worker should try them. None if no other worker
-    /// has it, not even one that may return, and none can get it.
+    /// The registered holders of a piece besides `first`, in the order in which a worker should try them. Returns `None` if no other
+    /// worker, registered or absent, has the piece or can get it.
     pub(crate) fn other_holders(&self, task: TaskId, piece: Piece, first: NodeId) -> Option<Vec<NodeId>> {
         let job = self.state.catalogue.job_of(task)?;
         let mut others = self.state.holders(job, task, piece.id).filter(|who| node(*who) != first).peekable();

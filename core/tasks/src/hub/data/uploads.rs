@@ -15,11 +15,11 @@ use crate::hub::builtin::queue::{Key, QueuePolicy};
 use crate::hub::{Binding, CopyId, Hub, Rules, TaskId, Transition};
 use crate::trust::Identity;
 
-/// The lowest key of the tasks whose inputs are still uploading. Only the keys that mean "last" are higher than theirs.
+/// The start of the range of queue keys for tasks whose inputs are still uploading. Only keys that mean "last" lie above it.
 const UPLOADING_KEY_MIN: i128 = i128::MAX / 2;
 
 impl Key {
-    /// Moves this key of arrival into the range for tasks whose inputs are still uploading.
+    /// Moves a key from `next_arrival_key` into the range for tasks that await an upload, which sort after the others at a worker.
     pub(in crate::hub) const fn while_uploading(self) -> Self {
         Self(UPLOADING_KEY_MIN + self.0)
     }

@@ -34,8 +34,8 @@ use overrides::Override;
 use search::SearchResult;
 use worker_queue::Binding;
 
-/// The maximum number of consecutive tasks of a sub-queue that find no worker, usually because all candidates have had them. The rest then
-/// waits, so that many tasks that one worker cannot take again do not cost time at each of its answers.
+/// The maximum number of consecutive tasks of a sub-queue that find no worker, usually because all candidates have had them. The rest of
+/// the sub-queue then waits, so that each answer of a worker does not cause a scan of all tasks that it cannot take again.
 const UNPLACED_TASKS_MAX: u32 = 256;
 /// The maximum number of consecutive tasks that are skipped without the costly node policy, since version 6 of the decisions.
 const SKIPPED_TASKS_MAX: u32 = 4_096;
@@ -240,8 +240,8 @@ impl Transition<'_> {
         nexts.min().map(|(next, lane)| (lane, next))
     }
 
-    /// Moves the cursor past tasks that all fitting workers among these have had, which is cheaper than asking the node policy. Before
-    /// version 6 of the decisions, it skips nothing under policies that draw random numbers.
+    /// Moves the cursor past tasks that every available worker that fits has already had. That is cheaper than asking the node policy.
+    /// Before version 6 of the decisions, it skips nothing under policies that draw random numbers.
     fn skip_tried_tasks(
         &self,
         id: LaneId,

@@ -118,7 +118,7 @@ impl Transition<'_> {
         self.state.workers.with_rare_tag(&task.spec.needs.tags, limit)
     }
 
-    /// Chooses a worker by a built-in policy without listing all workers. Returns `None` if that list is needed.
+    /// Chooses a worker by a built-in policy without listing all workers. Returns `None` if all workers must be listed.
     fn choose_without_listing(&mut self, id: TaskId) -> Option<Identity> {
         if self.has_few_free_workers(id) {
             return None;

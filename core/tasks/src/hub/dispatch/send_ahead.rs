@@ -28,7 +28,7 @@ pub(crate) const NO_LEASE: Time = Time(u64::MAX);
 const REPORTS_PER_LEASE: u64 = 4;
 /// The maximum number of copies that wait at one worker. Each heartbeat lists them all.
 const SENT_AHEAD_MAX: usize = 10_000;
-/// The maximum number of waiting copies for offloaded tasks, whose uploads should not wait. It is below what a worker accepts.
+/// The maximum number of copies sent ahead for offloaded tasks, whose uploads should start early. Workers accept more than this.
 const OFFLOADED_AHEAD_MAX: usize = 50_000;
 /// The amount of work, as time on each core, up to which the hub sends copies ahead to a worker.
 const SEND_AHEAD_HORIZON: Duration = Duration::from_secs(600);
@@ -169,7 +169,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Sends ahead the tasks that still wait for the marked workers at the end of an entry.
+    /// Sends tasks ahead to each worker in `changed_worker_queues`. This runs at the end of an entry.
     pub(in crate::hub) fn send_copies_ahead(&mut self) {
         while let Some(who) = self.changed_worker_queues.pop_first() {
             while self.send_next_copy_ahead(who).is_some() {}
@@ -240,7 +240,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Recalls the copies that wait at a worker, the last one first, as long as their tasks match.
+    /// Recalls the copies that were sent ahead to a worker, the last one first, while `matches` holds for their tasks.
     pub(in crate::hub) fn recall_while(&mut self, who: Identity, matches: impl Fn(&State, TaskId) -> bool) {
         while let Some(last) = self.state.ahead.last_task_at(who).filter(|last| matches(self.state, *last)) {
             self.recall_copy(last, who);

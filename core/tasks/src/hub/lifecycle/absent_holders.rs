@@ -52,7 +52,8 @@ impl Transition<'_> {
         None
     }
 
-    /// Rechecks the tasks that need a worker that has left or returned. Running ones may have their data, or their workers report a delay.
+    /// Rechecks the queued and backed-off tasks that need a worker that has left or returned. Running tasks are left alone: they
+    /// have their data, or their workers report a delay.
     pub(super) fn recheck_tasks_needing(&mut self, who: Identity) {
         // A cluster whose data do not cross a network needs no scan of all its jobs.
         if !self.state.known_capacities().next().is_some_and(Capacity::is_networked) {

@@ -17,7 +17,7 @@ use crate::trust::Identity;
 
 /// The maximum number of obsolete timeouts that one event prunes, so that its step stays short.
 const PRUNED_ALARMS_MAX: usize = 4_096;
-/// An estimate of how many timeouts that are not obsolete a task or a copy has at most.
+/// The estimated maximum number of live timeouts for each task or copy.
 const ALARMS_PER_TASK_OR_COPY: usize = 4;
 /// The number of timeouts that one sweep examines: more than an event adds on average.
 const ALARMS_PER_SWEEP: usize = 32;
@@ -83,7 +83,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Removes any worker with this identity, then adds an idle one unless it is invalid or one too many. Returns the absence that ends.
+    /// Registers an idle worker in place of any with this identity, unless it is invalid or over the limit. Returns its absence record.
     pub(super) fn insert_worker(&mut self, who: Identity, capacity: &Capacity) -> Option<AbsentWorker> {
         self.remove_worker(who);
         let state = &mut *self.state;
@@ -203,8 +203,8 @@ impl Transition<'_> {
         true
     }
 
-    /// Removes obsolete timeouts from the front, because each would cost an entry of the log. Later ones stay until they are first, so
-    /// nothing has to remember their times.
+    /// Removes the earliest timeouts while they are obsolete, because each would cost an entry of the log. Later obsolete timeouts stay
+    /// until they are the earliest, so nothing has to remember their times.
     pub(in crate::hub) fn prune_earliest_alarms(&mut self) {
         // DistriCloud makes a pass at each timeout.
         if !self.rules.prunes_alarms() || self.queue_policy == QueuePolicy::Districloud {
@@ -220,7 +220,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Removes obsolete timeouts from behind one that is still needed. With a long `patience`, they would pile up for weeks.
+    /// Removes obsolete timeouts that are due after one that is still needed. With a long `patience`, they would pile up for weeks.
     pub(in crate::hub) fn sweep_obsolete_alarms(&mut self) {
         let state = &mut *self.state;
         let expected_max = ALARMS_PER_TASK_OR_COPY * (state.open as usize + state.copies.len())

@@ -141,7 +141,7 @@ impl Transition<'_> {
         self.back_off(id, Duration::ZERO);
     }
 
-    /// Reconsiders the workers that have failed a task. Better workers may have become fewer, so the task may accept them again.
+    /// Marks the workers that have failed a task as available. The task may accept them again if better workers have left.
     pub(super) fn offer_to_avoided_workers(&mut self, id: TaskId) {
         if !self.state.trails.is_empty() {
             self.available_workers.extend(self.state.failures_of(id).iter().map(|setback| setback.worker));

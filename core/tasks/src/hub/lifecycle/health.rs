@@ -51,7 +51,6 @@ pub(in crate::hub) struct HeartbeatStats {
     gaps: u32,
     /// The sum of the intervals, in nanoseconds.
     sum: u128,
-    /// The sum of the squared intervals.
     squares: u128,
 }
 

@@ -14,8 +14,8 @@ use crate::trust::Identity;
 
 /// The number of attempts beyond `retries` for a task whose workers were lost. It is limited, since a task may crash every worker.
 pub(crate) const LOSSES_MAX: u32 = 3;
-/// The longest pause before the next attempt of a stranded task. Workers that have restarted together register within it, so that the
-/// attempt is not spent on their earlier incarnations.
+/// The longest pause before the next attempt of a stranded task. Workers that have restarted together register within this time, so
+/// that the attempt is not spent on their earlier incarnations.
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 impl Transition<'_> {
@@ -42,7 +42,7 @@ impl Transition<'_> {
         );
     }
 
-    /// Marks the queued tasks that may be stranded. Every suitable worker has had such a task, so one per sub-queue reveals them all.
+    /// Marks the queued tasks that may be stranded. Every suitable worker has had such a task, so one worker per sub-queue is checked.
     pub(in crate::hub) fn mark_queue_for_review(&mut self) {
         if !self.rules.retries_stranded_at_once() {
             return;

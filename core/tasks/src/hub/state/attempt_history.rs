@@ -12,7 +12,7 @@ use crate::hub::{CopyId, Hub, TaskId, TaskStage};
 use crate::program::{FailureKind, ProgramCall};
 use crate::trust::Identity;
 
-/// Inputs up to this size are kept, because dropping one would free about as much memory as its [`AttemptHistory`] takes.
+/// The maximum size of a finished task's input that is kept. Dropping it would free about as much as an [`AttemptHistory`] takes.
 const KEPT_INPUT_BYTES_MAX: usize = 256;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]

@@ -49,7 +49,6 @@ use workers::Workers;
 /// The whole state of a hub: a value that can be stored, and restored with [`Hub::resume`](super::Hub::resume).
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct State {
-    /// The time of the latest entry.
     pub(super) now: Time,
     pub(super) book: TrustBook,
     pub(super) tasks: Tasks,
@@ -127,7 +126,7 @@ pub(super) struct Task {
     pub(super) wanted: u32,
     /// The workers in whose queues the task waits, each with the task's position there.
     pub(super) bound: Vec<(Identity, Key)>,
-    /// Whether the task is in the queue, because it needs more workers than are found.
+    /// Whether the task is in the hub's queue, because it still needs a further worker.
     pub(super) needs_workers: bool,
     /// The number of workers beyond those that the policy asks for, because of stragglers.
     pub(super) extra: u32,
@@ -259,7 +258,7 @@ pub(super) enum Alarm {
 }
 
 impl Alarm {
-    /// The smallest alarm, which sorts before all others with the same time.
+    /// The smallest value of `Alarm`, which sorts before all other alarms with the same time.
     pub(super) const FIRST: Self = Self::Lease(CopyId(0));
 }
 

@@ -16,7 +16,7 @@ pub(in crate::hub) struct OrphanedRuns {
     pub(in crate::hub) by_task: OrderedMap<TaskId, Vec<OrphanedRun>>,
     /// The runs that were unconfirmed when their task was started again.
     pub(in crate::hub) overlapped: OrderedMap<TaskId, Vec<Run>>,
-    /// The time of the one [`Alarm::Strays`](super::Alarm::Strays).
+    /// The time of the next check of orphaned runs. At most one [`Alarm::Strays`](super::Alarm::Strays) is set.
     pub(in crate::hub) looks_at: Option<Time>,
     /// The wall clock when version 8 of the decisions took effect. Earlier versions dropped the inputs of cancelled tasks.
     pub(in crate::hub) since: Time,

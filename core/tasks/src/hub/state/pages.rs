@@ -26,7 +26,7 @@ use crate::hub::entry::{CopyId, Event, TaskId};
 use crate::hub::rules::Topology;
 use crate::hub::{Hub, Rules};
 
-/// A page ends with the first item that brings it to this size.
+/// The target size of a snapshot page. A page ends with the first item that brings it to this size.
 const PAGE_BYTES: usize = 64 << 10;
 
 /// The position in the state at which a page begins.

@@ -12,7 +12,7 @@ use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct StateSinceV6 {
-    /// The start times of copies. Only for plans and batch policies, which estimate their ends, and for time sharing, which resets them.
+    /// The start time of each copy. Plans and batch policies estimate ends from it, and time sharing resets it when the load changes.
     pub(in crate::hub) started: OrderedMap<CopyId, Time>,
     pub(in crate::hub) turns: PlannedRuns,
     pub(in crate::hub) overrides: OverrideCounts,

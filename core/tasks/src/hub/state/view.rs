@@ -159,7 +159,6 @@ impl Hub {
         self.state.tasks.get(&id).is_some_and(|task| self.rules.is_unvalidated(task.spec.validation))
     }
 
-    /// The number of tasks in a worker's queue that the hub has not sent ahead to it.
     pub(crate) fn unsent_queue_len(&self, who: Identity) -> usize {
         self.state
             .workers

@@ -371,7 +371,7 @@ impl Workers {
         self.ranking.draw_best_worker(score, &self.all, dice)
     }
 
-    /// The workers that have the first of these tags that at most `limit` workers have. `None` if no tag is that rare.
+    /// The workers with a rare tag: the first of `tags` that at most `limit` workers have. `None` if no tag is that rare.
     pub(in crate::hub) fn with_rare_tag(
         &mut self,
         tags: &[String],

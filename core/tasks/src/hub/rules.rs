@@ -86,7 +86,7 @@ settings! {
         /// worker may get the task again.
         pub seat_after_lease: bool = false;
     }
-    later_keys = ExtraParameters;
+    later_keys = LaterKeys;
 }
 
 choice! {
@@ -101,7 +101,7 @@ choice! {
 
 settings! {
     /// The settings that were added after [`Parameters`] was frozen, and so cannot be its fields.
-    struct ExtraParameters {
+    struct LaterKeys {
         /// Which of equally good workers gets a task (`shortest-queue`, `least-loaded`, `power-of-d`). Default: `random`.
         ties: Option<Ties> = None;
     }
@@ -110,7 +110,7 @@ settings! {
 /// The flag in `candidates`, far above its maximum, that encodes `ties = "lowest"`.
 const LOWEST_TIE_FLAG: u32 = 1 << 31;
 
-impl ExtraParameters {
+impl LaterKeys {
     fn join(self, mut parameters: Parameters) -> Parameters {
         if self.ties == Some(Ties::Lowest) {
             parameters.candidates |= LOWEST_TIE_FLAG;

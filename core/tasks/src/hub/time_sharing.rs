@@ -67,7 +67,7 @@ impl State {
 
 impl Transition<'_> {
     /// The new deadline for a lease or straggler timeout that is due only because its copy has shared cores.
-    pub(super) fn time_shared_deadline(&self, alarm: Alarm) -> Option<Time> {
+    pub(super) fn slowed_timeout(&self, alarm: Alarm) -> Option<Time> {
         let (Alarm::Lease(copy) | Alarm::Straggler(copy)) = alarm else { return None };
         let state = &*self.state;
         let assignment = state.copies.get(&copy).filter(|it| it.slot == CopyState::Live)?;
@@ -89,7 +89,7 @@ impl Transition<'_> {
             return false;
         }
         let Some((who, first)) = state.workers.iter().next() else { return false };
-        if !first.capacity.is_time_shared() || state.queue.nonempty_lanes().next().is_none() {
+        if !first.capacity.is_time_shared() || state.queue.queued_lanes().next().is_none() {
             return false;
         }
         let end = first.heard + REGISTRATION_GRACE;

@@ -224,7 +224,7 @@ impl Queue {
         }
     }
 
-    pub(in crate::hub) fn nonempty_lanes(&self) -> impl Iterator<Item = (LaneId, &Lane)> {
+    pub(in crate::hub) fn queued_lanes(&self) -> impl Iterator<Item = (LaneId, &Lane)> {
         self.lanes.iter().filter(|(_, lane)| !lane.queue.is_empty()).map(|(id, lane)| (*id, lane))
     }
 

@@ -39,7 +39,7 @@ impl Transition<'_> {
         let mut has_changed =
             self.needs_queue_pass || !self.unassigned.is_empty() || !self.available_workers.is_empty();
         self.start_worker_queue_heads();
-        while has_changed && self.state.queue.nonempty_lanes().next().is_some() {
+        while has_changed && self.state.queue.queued_lanes().next().is_some() {
             self.unassigned.clear();
             let decisions = self.call_batch_policy();
             for decided in &decisions {
@@ -159,7 +159,7 @@ struct BatchView<'a> {
 
 impl<'a> BatchView<'a> {
     fn new(state: &'a State, rules: &'a Rules, refused_pairs: &'a OrderedSet<(TaskId, Identity)>) -> Self {
-        let lanes = state.queue.nonempty_lanes().flat_map(|(_, lane)| lane.queue.iter().copied());
+        let lanes = state.queue.queued_lanes().flat_map(|(_, lane)| lane.queue.iter().copied());
         let mut queue: Vec<(Key, TaskId)> = lanes.collect();
         queue.sort_unstable();
         let tasks = queue.into_iter().map(|(_, id)| id).collect();

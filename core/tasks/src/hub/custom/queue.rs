@@ -70,7 +70,7 @@ impl Transition<'_> {
                     && self
                         .state
                         .queue
-                        .nonempty_lanes()
+                        .queued_lanes()
                         .any(|(_, lane)| lane.queue.first().is_some_and(is_finite))
                 {
                     instance.illegal(call, MIXED_KEYS_ERROR);

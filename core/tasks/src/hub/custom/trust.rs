@@ -74,12 +74,7 @@ impl Transition<'_> {
         })
     }
 
-    pub(in crate::hub) fn custom_assignment_kind(
-        &mut self,
-        id: TaskId,
-        who: Identity,
-        day: u64,
-    ) -> Option<Draw> {
+    pub(in crate::hub) fn custom_draw_kind(&mut self, id: TaskId, who: Identity, day: u64) -> Option<Draw> {
         let (task, votes) = self.task_and_votes(id)?;
         // The policy is asked only if the worker may become a voter, and the worker becomes one only if the policy agrees.
         let mut seated = self.state.tasks.get(&id)?.votes.clone();
@@ -174,7 +169,7 @@ impl Transition<'_> {
                 let lanes = self
                     .state
                     .queue
-                    .nonempty_lanes()
+                    .queued_lanes()
                     .filter(|(_, lane)| worker.has_capacity_for(&lane.shape.needs));
                 lanes.flat_map(|(_, lane)| lane.queue.iter()).any(|(_, id)| !self.state.is_voter(*who, *id))
             });

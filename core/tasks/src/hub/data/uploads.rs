@@ -101,7 +101,7 @@ impl Transition<'_> {
         let worker = self.state.workers.worker(to)?;
         let free_cores = u64::from(worker.capacity.core_slots()).saturating_sub(worker.taken_cores());
         let is_awaited =
-            || self.state.queue.nonempty_lanes().any(|(_, lane)| worker.could_take(&lane.shape.needs));
+            || self.state.queue.queued_lanes().any(|(_, lane)| worker.could_take(&lane.shape.needs));
         if free_cores == 0 || is_awaited() {
             return None;
         }

@@ -78,8 +78,7 @@ impl Transition<'_> {
         if self.has_strict_order() {
             self.hold_workers_with_bound_tasks();
         }
-        let heads =
-            self.state.queue.nonempty_lanes().filter_map(|(id, lane)| Some((*lane.queue.first()?, id)));
+        let heads = self.state.queue.queued_lanes().filter_map(|(id, lane)| Some((*lane.queue.first()?, id)));
         let mut heads: OrderedSet<((Key, TaskId), LaneId)> = heads.collect();
         let mut misses: OrderedMap<LaneId, u32> = OrderedMap::new();
         let mut waiting = 0;
@@ -113,7 +112,7 @@ impl Transition<'_> {
         if waiting >= PASSED_OVER_MAX && !heads.is_empty() {
             self.count_override(Override::CutShort, 1);
         }
-        for id in self.state.queue.nonempty_lanes().map(|(id, _)| id).collect::<Vec<_>>() {
+        for id in self.state.queue.queued_lanes().map(|(id, _)| id).collect::<Vec<_>>() {
             self.state.queue.set_blocked(id, false);
         }
     }

@@ -183,15 +183,12 @@ impl Transition<'_> {
             if placed {
                 cursor.skips = 0;
             } else {
-                self.skip_tried_tasks(lane, available_workers, cursor);
+                self.skip_tried_ids(lane, available_workers, cursor);
             }
         }
         // These sub-queues fit a free worker, but only new tasks can use it.
-        let open = self
-            .state
-            .queue
-            .nonempty_lanes()
-            .filter(|(_, lane)| self.any_worker_fits(available_workers, lane));
+        let open =
+            self.state.queue.queued_lanes().filter(|(_, lane)| self.any_worker_fits(available_workers, lane));
         for id in open.map(|(id, _)| id).collect::<Vec<_>>() {
             self.state.queue.set_blocked(id, false);
             let given_up_at = cursors.get(&id).filter(|cursor| cursor.has_given_up()).and_then(|it| it.after);
@@ -229,7 +226,7 @@ impl Transition<'_> {
         if self.rules.hub.binding == Binding::Late && !available_workers.iter().any(idle) {
             return None;
         }
-        let nexts = self.state.queue.nonempty_lanes().filter_map(|(id, lane)| {
+        let nexts = self.state.queue.queued_lanes().filter_map(|(id, lane)| {
             let next = match cursors.get(&id) {
                 Some(cursor) if cursor.has_given_up() => None,
                 Some(QueueCursor { after: Some(after), .. }) => lane.queue.after(*after).next(),
@@ -242,12 +239,7 @@ impl Transition<'_> {
 
     /// Moves the cursor past tasks that every available worker that fits has already had. That is cheaper than asking the node policy.
     /// Before version 6 of the decisions, it skips nothing under policies that draw random numbers.
-    fn skip_tried_tasks(
-        &self,
-        id: LaneId,
-        available_workers: &OrderedSet<Identity>,
-        cursor: &mut QueueCursor,
-    ) {
+    fn skip_tried_ids(&self, id: LaneId, available_workers: &OrderedSet<Identity>, cursor: &mut QueueCursor) {
         let is_early = !self.rules.considers_all_workers();
         let is_drawn = is_early && matches!(self.node_policy, NodePolicy::Random | NodePolicy::PowerOfD);
         let Some(lane) = self.state.queue.lane(id).filter(|_| !is_drawn) else { return };
@@ -383,7 +375,7 @@ impl Transition<'_> {
 
     fn draw_assignment_kind(&mut self, id: TaskId, who: Identity) -> Option<Draw> {
         let day = self.state.now.0 / NANOS_PER_DAY;
-        self.custom_assignment_kind(id, who, day).or_else(|| {
+        self.custom_draw_kind(id, who, day).or_else(|| {
             let task = self.state.tasks.get_mut(&id)?;
             let policy = self.rules.trust_policy(task.spec.validation);
             Some(policy.draw(&mut self.state.book, &mut task.votes, who, day, &mut self.dice))

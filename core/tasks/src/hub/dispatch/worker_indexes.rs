@@ -29,7 +29,7 @@ impl LoadScore {
         }
     }
 
-    fn build_tie_index(self, all: &WorkerMap) -> TieIndex {
+    fn new_tie_index(self, all: &WorkerMap) -> TieIndex {
         let mut ties = TieIndex::new();
         for (who, worker) in all.iter().filter(|(_, worker)| !worker.is_barred) {
             ties.set_score(*who, Some(self.of(worker)));
@@ -130,7 +130,7 @@ impl WorkerIndexes {
         dice: &mut Dice<'_>,
     ) -> Option<Identity> {
         self.ties.take_if(|(indexed, _)| *indexed != score);
-        let (_, ties) = self.ties.get_or_insert_with(|| (score, score.build_tie_index(all)));
+        let (_, ties) = self.ties.get_or_insert_with(|| (score, score.new_tie_index(all)));
         (ties.count() > 0).then(|| ties.nth(dice.below(ties.count().into()) as u32))
     }
 
@@ -154,10 +154,7 @@ impl WorkerIndexes {
 
     pub(in crate::hub) fn is_consistent(&self, all: &WorkerMap) -> bool {
         (self.identities.is_empty() || self.identities.iter().eq(all.keys()))
-            && self
-                .ties
-                .as_ref()
-                .is_none_or(|(score, ties)| ties.count() == score.build_tie_index(all).count())
+            && self.ties.as_ref().is_none_or(|(score, ties)| ties.count() == score.new_tie_index(all).count())
             && self
                 .scores
                 .as_ref()

@@ -60,7 +60,7 @@ impl State {
             known.map(|capacity| u64::from(capacity.cores)).sum::<u64>() >= needs.cores.into()
         };
         let cores = if may_span { 1 } else { needs.cores };
-        self.incidents.absent_latest_first().filter(move |(who, absence)| {
+        self.incidents.recent_absences().filter(move |(who, absence)| {
             absence.capacity.fits(needs, cores)
                 && self.may_still_run(*who, id, task)
                 && self.is_trusted(*who, task.spec.trust)

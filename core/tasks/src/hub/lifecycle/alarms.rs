@@ -245,9 +245,7 @@ impl Transition<'_> {
     fn on_alarm(&mut self, at: Time, alarm: Alarm, cache: &mut OrderedMap<LaneId, bool>) -> Option<Cascade> {
         let renewed =
             if let Alarm::Lease(copy) = alarm { self.state.ahead.renewed.get(&copy).copied() } else { None };
-        if let Some(later) =
-            self.time_shared_deadline(alarm).max(renewed).filter(|later| *later > self.state.now)
-        {
+        if let Some(later) = self.slowed_timeout(alarm).max(renewed).filter(|later| *later > self.state.now) {
             self.state.alarms.insert((later, alarm));
             return None;
         }

@@ -39,11 +39,8 @@ impl Transition<'_> {
         let since = self.state.now;
         if self.state.incidents.failures.is_empty() {
             // Without failures, no task waits out a grace period, so no timeouts were set when these workers were lost.
-            for (_, absence) in self
-                .state
-                .incidents
-                .absent_latest_first()
-                .take_while(|(_, absence)| absence.grace_until > since)
+            for (_, absence) in
+                self.state.incidents.recent_absences().take_while(|(_, absence)| absence.grace_until > since)
             {
                 self.state.alarms.insert((absence.grace_until, Alarm::Grace));
             }

@@ -49,7 +49,7 @@ impl Transition<'_> {
         }
         let state = &*self.state;
         let mut reviewed = OrderedSet::new();
-        for (_, id) in state.queue.nonempty_lanes().filter_map(|(_, lane)| lane.queue.first()) {
+        for (_, id) in state.queue.queued_lanes().filter_map(|(_, lane)| lane.queue.first()) {
             let Some(task) = state.tasks.get(id) else { continue };
             for who in
                 state.workers.iter().map(|(who, _)| who).filter(|who| state.is_suitable(*who, *id, task))

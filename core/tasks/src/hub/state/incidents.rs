@@ -57,7 +57,7 @@ impl WorkerIncidents {
         Some(absence)
     }
 
-    pub(in crate::hub) fn absent_latest_first(&self) -> impl Iterator<Item = (Identity, &AbsentWorker)> {
+    pub(in crate::hub) fn recent_absences(&self) -> impl Iterator<Item = (Identity, &AbsentWorker)> {
         self.losses.iter().rev().filter_map(|(_, who)| Some((*who, self.absences.get(who)?)))
     }
 

@@ -319,7 +319,6 @@ impl Rules {
         self.decisions >= 10 && !self.hub.breaks_ties_by_lowest_id()
     }
 
-    /// Whether the search for a worker begins with those that have a tag of the task.
     pub(super) const fn searches_by_tag(&self) -> bool {
         self.decisions >= 10
     }

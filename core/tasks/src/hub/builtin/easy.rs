@@ -42,7 +42,6 @@ impl Reservation {
         if self.spans { self.cores as u64 } else { 1 }
     }
 
-    /// Changes the free capacity of a worker, and updates the sum of usable units.
     fn update_free(&mut self, who: Identity, change: impl FnOnce((u32, u64)) -> (u32, u64)) {
         let Some(before) = self.free.get(&who).copied() else { return };
         let after = change(before);

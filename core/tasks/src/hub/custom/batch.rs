@@ -139,7 +139,6 @@ impl Transition<'_> {
         self.state.alarms.insert((at, Alarm::Wake));
     }
 
-    /// Requests the call for which the batch policy has set its alarm.
     pub(in crate::hub) fn on_wake_alarm(&mut self) {
         if let Some(custom) = &mut self.custom {
             custom.wakes_at = None;

@@ -86,7 +86,6 @@ impl Transition<'_> {
         self.state.alarms.insert((*known, Alarm::Reconsider(id)));
     }
 
-    /// Offers a task again after the delay that the node policy has chosen.
     pub(in crate::hub) fn on_reconsider_alarm(&mut self, id: TaskId) {
         if let Some(custom) = &mut self.custom {
             custom.reconsider_at.remove(&id);

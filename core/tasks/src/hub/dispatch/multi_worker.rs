@@ -19,7 +19,6 @@ use crate::trust::Identity;
 const REFUSALS_MAX: usize = 64;
 
 impl Transition<'_> {
-    /// Assigns a task that still needs workers to several at once, if it may span them.
     pub(in crate::hub) fn place_across_workers(&mut self, id: TaskId) {
         for _ in 0..REFUSALS_MAX {
             let task = self.state.tasks.get(&id);

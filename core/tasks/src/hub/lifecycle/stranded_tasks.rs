@@ -137,7 +137,6 @@ impl Transition<'_> {
 }
 
 impl State {
-    /// The number of attempts that a task may have beyond its `retries`, if its copies are lost.
     pub(super) fn extra_attempts_for_losses(&self, id: TaskId) -> u32 {
         LOSSES_MAX + self.unstarted_attempts(id) + self.extra_attempts_for_shutdowns(id)
     }

@@ -256,7 +256,6 @@ impl Transition<'_> {
         }
     }
 
-    /// Revokes all copies of a task that is about to enter this stage, and removes it from the queue.
     pub(in crate::hub) fn revoke_and_dequeue(&mut self, id: TaskId, stage: TaskStage) {
         self.set_wanted_copies(id, 0);
         self.remove_from_plan(id);

@@ -148,7 +148,6 @@ impl Hub {
         self.state.jobs.origin_of(id)
     }
 
-    /// The nodes that have the input of a task from the start.
     pub(crate) fn holders_of(&self, id: TaskId) -> impl Iterator<Item = NodeId> {
         self.state.jobs.holders_of(id)
     }

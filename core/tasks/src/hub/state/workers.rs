@@ -353,7 +353,6 @@ impl Workers {
         with_room.into_iter().flatten().chain(all.into_iter().flatten().map(|(who, _)| who)).copied()
     }
 
-    /// The worker with this rank among all identities.
     pub(in crate::hub) fn nth(&mut self, rank: usize) -> Option<Identity> {
         self.ranking.nth_worker(rank, &self.all)
     }

@@ -343,7 +343,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Discards checkpointed entries: about [`FREED_BYTES_PER_STEP`] plus the `applied` bytes of this step, so that compaction keeps up.
+    /// Discards checkpointed entries, up to about [`FREED_BYTES_PER_STEP`] more than this step has `applied`, so that compaction keeps up.
     pub(super) fn compact_log(&mut self, applied: usize, now: Time) {
         let keep = if self.config.is_volatile { 0 } else { TRAILING_LOG_BYTES };
         let upto = self.disk.checkpoint.index.min(self.compaction_limit(now));

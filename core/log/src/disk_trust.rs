@@ -74,7 +74,7 @@ impl RecoveryReply {
 }
 
 impl<M: Machine> Group<M> {
-    /// Begins to rejoin after a start: suspends voting, and asks the voters which entries this node had. A sole voter resumes at once.
+    /// Suspends voting after a start, and asks the voters which entries this node had. A sole voter usually resumes at once.
     /// A non-voter also asks, because it may have lost the entry that made it a voter.
     pub(super) fn begin_rejoin(&mut self, cx: &mut Cx<'_, M>) {
         let may_have_grown = matches!(self.history.trust, RecordedTrust::Recovering { .. })

@@ -535,7 +535,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    /// Forgets the entries and votes of which faults have destroyed every copy, since no protocol can keep them.
+    /// Forgets the entries and votes that faults have destroyed on the disks of all voters, since no protocol can keep them.
     fn forget_lost_entries_and_votes(&mut self) {
         while let Some((&index, &(term, _))) = self.committed.last_key_value()
             && !self.losses.any_voter_holds(Position { term, index })

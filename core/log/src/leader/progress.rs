@@ -20,7 +20,7 @@ const WINDOW_BATCHES: u32 = 2;
 const WINDOW_BYTES: usize = 2 << 20;
 /// The delay of a long batch after which the bulk lane counts as congested, provided that heartbeats are answered.
 const CONGESTION_DELAY: Duration = Duration::from_secs(1);
-/// The time for which a congested follower gets only short batches, which overtake the traffic on the bulk lane.
+/// The time for which a congested follower gets short batches, which overtake the bulk lane. A single long entry still takes that lane.
 const CONGESTION_BACKOFF: Duration = Duration::from_secs(30);
 /// The longest entry that may take the control lane. A longer one takes the bulk lane in every protocol, even in a batch of its own.
 const CONTROL_LANE_ENTRY_MAX: usize = 10 << 10;

@@ -28,7 +28,7 @@ pub struct CommandSample {
     pub(crate) read_share: Option<f64>,
     /// A fingerprint of commands that only the user's own code understands.
     pub(crate) own: Option<u64>,
-    /// Whether the commands are opaque, so that they may equal those of any protocol in another language.
+    /// Whether these are Rust commands of which nothing is known, so that they may equal the commands of any other protocol.
     is_unknown: bool,
     /// Whether the clients retry a write whose outcome is unknown. `None` if they make only one attempt, or send no writes.
     pub(crate) repeats_writes: Option<bool>,

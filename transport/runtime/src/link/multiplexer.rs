@@ -135,7 +135,7 @@ fn first_frame_run(bytes: &[u8]) -> Result<(u16, u64, usize), frame::FrameError>
     Ok((header.protocol, count, size))
 }
 
-/// Hands each frame to the inbox of its service. Skips the frames of services that this node does not run.
+/// Hands each frame to the inbox of its service. Drops it if that inbox is full, or if this node does not run the service.
 fn dispatch_frames(frames: &Frames, inboxes: &[Inbox], counters: &Counters) -> Result<(), frame::FrameError> {
     let mut rest = frames.bytes.clone();
     while !rest.is_empty() {

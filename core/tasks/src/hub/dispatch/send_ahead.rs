@@ -28,7 +28,7 @@ pub(crate) const NO_LEASE: Time = Time(u64::MAX);
 const REPORTS_PER_LEASE: u64 = 4;
 /// The maximum number of copies that wait at one worker. Each heartbeat lists them all.
 const SENT_AHEAD_MAX: usize = 10_000;
-/// The maximum number of copies sent ahead for offloaded tasks, whose uploads should start early. Workers accept more than this.
+/// The limit that replaces [`SENT_AHEAD_MAX`] for an offloaded task, whose upload should start early. Workers accept more than this.
 const OFFLOADED_AHEAD_MAX: usize = 50_000;
 /// The amount of work, as time on each core, up to which the hub sends copies ahead to a worker.
 const SEND_AHEAD_HORIZON: Duration = Duration::from_secs(600);

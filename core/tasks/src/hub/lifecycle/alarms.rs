@@ -83,7 +83,7 @@ impl Transition<'_> {
         }
     }
 
-    /// Registers an idle worker in place of any with this identity, unless it is invalid or over the limit. Returns its absence record.
+    /// Removes any worker with this identity, then adds an idle one unless it is invalid or over the limit. Returns the absence that ends.
     pub(super) fn insert_worker(&mut self, who: Identity, capacity: &Capacity) -> Option<AbsentWorker> {
         self.remove_worker(who);
         let state = &mut *self.state;

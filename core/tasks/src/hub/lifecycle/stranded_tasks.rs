@@ -42,7 +42,7 @@ impl Transition<'_> {
         );
     }
 
-    /// Marks the queued tasks that may be stranded. Every suitable worker has had such a task, so one worker per sub-queue is checked.
+    /// Marks the queued tasks that may be stranded. Every suitable worker has had them, so one without failures per sub-queue suffices.
     pub(in crate::hub) fn mark_queue_for_review(&mut self) {
         if !self.rules.retries_stranded_at_once() {
             return;

@@ -12,7 +12,7 @@ use crate::hub::{CopyId, Hub, TaskId, TaskStage};
 use crate::program::{FailureKind, ProgramCall};
 use crate::trust::Identity;
 
-/// The maximum size of a finished task's input that is kept. Dropping it would free about as much as an [`AttemptHistory`] takes.
+/// The size up to which an input is never dropped. Dropping it would free about as much as an [`AttemptHistory`] takes.
 const KEPT_INPUT_BYTES_MAX: usize = 256;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]

@@ -126,7 +126,7 @@ pub(super) struct Task {
     pub(super) wanted: u32,
     /// The workers in whose queues the task waits, each with the task's position there.
     pub(super) bound: Vec<(Identity, Key)>,
-    /// Whether the task is in the hub's queue, because it still needs a further worker.
+    /// Whether the task still needs a further worker. It is then in the hub's queue, unless it waits outside DistriCloud's window.
     pub(super) needs_workers: bool,
     /// The number of workers beyond those that the policy asks for, because of stragglers.
     pub(super) extra: u32,

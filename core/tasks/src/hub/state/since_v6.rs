@@ -12,7 +12,7 @@ use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct StateSinceV6 {
-    /// The start time of each copy. Plans and batch policies estimate ends from it, and time sharing resets it when the load changes.
+    /// The start times of copies, kept only for plans and batch policies, which estimate ends, and for time sharing, which resets them.
     pub(in crate::hub) started: OrderedMap<CopyId, Time>,
     pub(in crate::hub) turns: PlannedRuns,
     pub(in crate::hub) overrides: OverrideCounts,

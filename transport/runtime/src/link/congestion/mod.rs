@@ -42,7 +42,7 @@ const WINDOW_MAX: f64 = (32 << 20) as f64;
 const INITIAL_RATE: f64 = 125_000.0;
 /// The largest initial window, as in TCP (RFC 6928).
 const INITIAL_WINDOW_MAX: f64 = 10.0 * SEGMENT_SIZE;
-/// The window's growth factors per round trip. A round trip without queueing selects the next factor, and one with queueing moves back.
+/// The window's growth factors per round trip. A busy round trip selects the next factor, or the previous one if it saw queueing.
 const WINDOW_GAINS: [f64; 7] = [1.0, 1.0, 1.0, 1.25, 1.5, 2.0, 3.0];
 /// The window size from which the window may double in a round trip. Smaller ones may only on paths of at least [`DOUBLING_RTT_MIN`].
 const DOUBLING_WINDOW_MIN: f64 = (128 << 10) as f64;

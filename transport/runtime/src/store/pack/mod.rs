@@ -283,7 +283,7 @@ impl Pack {
         lock(&self.writer).deleted.entry(extent.segment).or_default().push(extent);
     }
 
-    /// Frees the space of the deleted blobs of one segment, unless a backup runs. Returns whether it freed any.
+    /// Frees the space of the deleted blobs of one segment, unless a backup runs. Returns whether it processed a segment.
     pub(crate) fn reclaim_space(&self) -> io::Result<bool> {
         let mut writer = lock(&self.writer);
         if writer.deleted.is_empty() || File::open(&self.dir)?.try_lock().is_err() {

@@ -116,7 +116,7 @@ _idle: list[Session] = []
 
 def take(is_warm: bool) -> Session:
     """The caller must `close` it, or give it to `keep_warm`."""
-    times = [os.stat(folder).st_mtime_ns for folder in sys.path if str(folder).endswith("-packages") and os.path.isdir(folder)]
+    times = [os.stat(folder).st_mtime_ns for folder in sys.path if "-packages" in Path(folder).name and os.path.isdir(folder)]
     surroundings = _Surroundings(os.getcwd(), os.stat(os.curdir).st_ino, os.environ.copy(), list(sys.path), times)
     while is_warm:
         try:

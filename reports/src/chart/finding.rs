@@ -191,7 +191,7 @@ fn doubt<'e>(
     let overlap = lowest.interval.zip(highest.interval).is_some_and(|(a, b)| a.high >= b.low);
     match Evidence::new(&figures_of(lowest), &figures_of(highest)).standing_among(places.len(), &candidates) {
         Standing::Higher if candidates.len() < places.len() => {
-            " The permutation test has compared only a sample of the places."
+            " A permutation test can cover only a sample of the places."
         }
         Standing::Higher => "",
         Standing::Open => " Censored values leave their order open.",

@@ -86,7 +86,9 @@ def test_a_shrunk_run_has_its_commands_and_its_story_begins_with_the_entry(proje
         finding = failure.value.findings[0]
         assert "[workload]" not in finding.path.read_text()
         position = re.search(r"entry (\\d+)", finding.message)[1]
-        story = rf"stores value A as entry {position}\\b.*commits value . as entry {position}\\b"
+        # The node that first gets the value may have held another one there.
+        first = rf"1\\. At \\S+ n\\d (stores value A as entry {position}\\b|replaces entry {position} by value A)"
+        story = rf" {first}.*commits value . as entry {position}\\b"
         assert re.search(story, str(failure.value), re.S)
     """)
 

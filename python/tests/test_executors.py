@@ -233,7 +233,9 @@ def test_code_sees_the_folders_that_it_makes_and_enters(folder):
     assert value_of_one_run(executor) == 7
     folder.path.rename(folder.path.with_suffix(".moved"))
     again = task.carry_out(task.build(), executor.tasks[-1], "without the folder")
-    assert pickle.loads(again).answers == pickle.loads(executor.results[-1]).answers
+    # The outcome comes before the side effect. What follows it names the temporary folder, which is new each time.
+    outcomes = [pickle.loads(it).answers[0].partition(b"writes 'copy.txt'")[:2] for it in (again, executor.results[-1])]
+    assert outcomes[0] == outcomes[1] and outcomes[0][1]
 
 
 def test_many_small_files_of_one_folder_travel_together(folder, monkeypatch):

@@ -163,7 +163,8 @@ def test_a_module_from_another_folder_is_named_and_is_part_of_the_experiment(fol
     folder.write("lib/helper.py", "SIZE = 1")
     assert "importing lib/helper.py" in folder.seedbed("run", "mine.toml", "--out", "out")
     folder.write("lib/helper.py", "SIZE = 22")
-    assert "holds results of another scenario" in folder.seedbed("run", "mine.toml", "--out", "out", "--seeds", 3, code=2)
+    refusal = folder.seedbed("run", "mine.toml", "--out", "out", "--seeds", 3, code=2)
+    assert "holds results of another version of the data file lib/helper.py" in refusal
 
 
 def test_a_run_shrinks_from_the_copy_of_its_scenario(folder):

@@ -90,7 +90,7 @@ step_scripts() {
     cat transport/runtime/src/http/page/*.js systems/*/src/*.js >"$scratch/page.mjs"
     cp scenarios/runner/src/explain/incident.js "$scratch/incident.mjs"
     cp examples/maelstrom/broadcast.js docs/site/ranking.js "$scratch"
-    env --chdir "$scratch" npx --yes oxlint@1.99.0 --deny-warnings page.mjs incident.mjs broadcast.js ranking.js
+    env --chdir "$scratch" npx --yes oxlint@1.101.0 --deny-warnings page.mjs incident.mjs broadcast.js ranking.js
 }
 
 # Those in benches/peers are found by their ending or their first line.

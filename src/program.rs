@@ -131,7 +131,6 @@ impl Cli {
     }
 
     /// Runs the subcommand in the arguments of this process, and returns its exit code.
-    #[must_use]
     pub fn run(self) -> ExitCode {
         self.run_with(std::env::args_os().collect()).into()
     }

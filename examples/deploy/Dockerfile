@@ -1,5 +1,5 @@
 # An image with the command `seedbed`: docker build -f examples/deploy/Dockerfile -t seedbed .
-FROM rust:1.95-slim AS build
+FROM rust:1.100-slim AS build
 WORKDIR /src
 COPY . .
 RUN cargo build --release --locked -p seedbed

@@ -82,7 +82,6 @@ impl Cli {
     }
 
     /// Runs the subcommand in the arguments of this process, and returns its exit code.
-    #[must_use]
     pub fn run(self) -> ExitCode {
         self.0.run()
     }

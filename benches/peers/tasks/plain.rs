@@ -95,7 +95,7 @@ impl Hub {
 }
 
 fn numbers(tasks: &[u8]) -> impl Iterator<Item = u64> + '_ {
-    tasks.chunks_exact(TASK).map(|task| u64::from_le_bytes(task.try_into().unwrap_or_default()))
+    tasks.as_chunks::<TASK>().0.iter().copied().map(u64::from_le_bytes)
 }
 
 /// Leaves in the buffer what has come of a task that has not come as a whole.

@@ -285,7 +285,7 @@ impl<'a> Search<'a> {
             let found = self.key.found(self.now.state, item.need).filter(|_| is_its_turn);
             let effect = match (item.effect, found) {
                 (Effect::Keep, Some(found)) => Some(Effect::Set(found)),
-                (effect, Some(_)) => Some(effect).filter(|_| !self.is_lost_by(item)),
+                (effect, Some(_)) => (!self.is_lost_by(item)).then_some(effect),
                 (_, None) => None,
             };
             if let Some(effect) = effect {

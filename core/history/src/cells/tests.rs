@@ -252,17 +252,16 @@ fn versioned(spans: &[(u64, u64, u64, u8, u8)], deletes_have_versions: bool) -> 
         let (action, written) = match kind {
             0..4 => (Action::Read, None),
             4..7 => (Action::Write(new.clone()), Some(new)),
-            7..9 => (
-                Action::WriteIf { version: known, value: new.clone() },
-                Some(new).filter(|_| known == version),
-            ),
+            7..9 => {
+                (Action::WriteIf { version: known, value: new.clone() }, (known == version).then_some(new))
+            }
             _ => (Action::Delete, Some(Value::Absent)),
         };
         let is_lost = luck >= 34;
         if let Some(written) = written.clone().filter(|_| !is_lost || luck % 2 == 0) {
             (value, version) = (written, version + 1);
         }
-        let told = Some(version).filter(|_| value != Value::Absent);
+        let told = (value != Value::Absent).then_some(version);
         let outcome = match (&action, written) {
             _ if is_lost => Outcome::Unknown,
             (Action::Read, _) => Outcome::Value { value: value.clone(), version: told },

@@ -47,7 +47,7 @@ pub(super) fn integer(item: Item<'_>) -> Option<i64> {
         let digit = digit.is_ascii_digit().then(|| digit - b'0')?;
         number = number.checked_mul(10)?.checked_add(digit.into())?;
     }
-    Some(if written.starts_with(b"-") { -number } else { number }).filter(|_| !digits.is_empty())
+    (!digits.is_empty()).then_some(if written.starts_with(b"-") { -number } else { number })
 }
 
 /// The one spelling of a value.

@@ -89,7 +89,7 @@ impl Totals {
 
 /// Whether a count is the sum of all additions that were acknowledged before a read, and of some others that had begun.
 fn is_sum(additions: &[Addition], read: &Row, count: i128, steps: &mut usize) -> Result<bool, Verdict> {
-    let mut sums: Vec<RangeInclusive<i128>> = vec![0..=0];
+    let mut sums: Vec<RangeInclusive<i128>> = vec![RangeInclusive::new(0, 0)];
     let mut certain = 0;
     for addition in additions.iter().filter(|addition| addition.call <= read.end) {
         let too_many =

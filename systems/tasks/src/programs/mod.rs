@@ -84,8 +84,11 @@ fn offer(parameters: &mut Parameters, local: LocalPrograms) -> Result<ProgramJob
     let others = crate::rest::services();
     let jobs =
         JobRunner::none().with("perform", move |config, job: &Job, store| match ProgramCall::of(&job.call) {
-            // The signal may have reached the program, too, so its exit code says nothing.
-            Some(call) => Some(programs.run(job, &call, store)).filter(|_| !is_asked_to_stop()),
+            Some(call) => {
+                let answer = programs.run(job, &call, store);
+                // The signal may have reached the program, too, so its exit code says nothing.
+                (!is_asked_to_stop()).then_some(answer)
+            }
             None if awaits_end(&job.call) => Some(programs.await_end(job.copy, store)),
             None => others.perform(config, job, store),
         });

@@ -176,7 +176,7 @@ fn files_are_judged_as_by_trying_every_order() {
     for seed in first..first + CASES {
         let random = &mut Random(seed);
         let features = Features {
-            missing: Some(0).filter(|_| random.below(2) == 0),
+            missing: (random.below(2) == 0).then_some(0),
             has_positions: random.below(2) == 0,
             has_versions: random.below(3) == 0,
         };

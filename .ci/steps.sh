@@ -341,8 +341,12 @@ lint_raft_rs() {
         file=$(grep -vF '.rlib"' "$scratch/checked" | grep -oP "[^\"]+/lib$name-\w+\.rmeta")
         crates+=(--extern "${name%_library}=$file")
     done
+    # Cargo gives each crate a folder of its own.
+    while read -r file; do
+        crates+=(-L "dependency=$(dirname "$file")")
+    done < <(grep -oP '[^"]+\.(rmeta|so)(?=")' "$scratch/checked")
     clippy-driver examples/raft-rs/src/main.rs --edition 2024 --cfg 'feature="latest"' -D warnings --emit metadata \
-        --out-dir "$scratch" -L "dependency=$target/checks/debug/deps" "${crates[@]}"
+        --out-dir "$scratch" "${crates[@]}"
 }
 
 expect_violation() {

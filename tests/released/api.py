@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 Json = dict[str, Any]
 RustPath = tuple[str, ...]
 
-# The format is unstable. This is that of Rust 1.95.
-FORMAT_VERSION = 57
+# The format is unstable. This is that of Rust 1.100.
+FORMAT_VERSION = 61
 # The module with a crate's plumbing, which no release promises.
 PLUMBING = "__private"
 # All other kinds of items are in the namespace of types.
@@ -39,7 +39,7 @@ class Crate:
         self.name = file.stem
         self.json: Json = json.loads(file.read_text(encoding="utf-8"))
         if self.json["format_version"] != FORMAT_VERSION:
-            raise SystemExit(f"{file} has the format {self.json['format_version']}: expected {FORMAT_VERSION}, from Rust 1.95")
+            raise SystemExit(f"{file} has the format {self.json['format_version']}: expected {FORMAT_VERSION}, from Rust 1.100")
 
     def item(self, number: int) -> "Item":
         json = self.json["index"][str(number)]

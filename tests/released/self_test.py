@@ -63,7 +63,9 @@ LIBRARY = ["--edition=2024", "--crate-type=lib", "-Awarnings"]
 
 
 def main() -> None:
-    fixture = (HERE / "fixture.rs").read_text(encoding="utf-8")
+    # On one line, the fixture has the texts of the changes, however rustfmt has laid it out.
+    lines = (HERE / "fixture.rs").read_text(encoding="utf-8").splitlines()
+    fixture = " ".join(line.strip() for line in lines if line and not line.startswith("//")).replace(", }", " }")
     failures = []
     with tempfile.TemporaryDirectory() as scratch:
         folder = Path(scratch)

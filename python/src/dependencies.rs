@@ -40,7 +40,7 @@ pub(crate) fn note_observation(
         is_direct,
         answer: None,
     };
-    if is_remote { observation } else { observation.with_answer_in_guest() }.note();
+    if is_remote { observation } else { observation.with_first_import_answer() }.note();
     Ok(())
 }
 

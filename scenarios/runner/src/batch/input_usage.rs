@@ -47,7 +47,7 @@ pub(crate) fn input_notes(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<
             usages.iter().filter_map(|usage| usage.truncation_warning(name)).chain(doubts).collect();
         lines.extend(warnings.into_iter().take(REPORTED_USAGES_MAX).map(About::warning));
     }
-    lines.extend(later_commands_note(experiment, runs));
+    lines.extend(recorded_command_outcomes_note(experiment, runs));
     lines
 }
 
@@ -202,7 +202,7 @@ fn mentions_file(node: &Node, file: &str) -> bool {
 }
 
 /// Reports how the recorded later commands ended in the simulated futures. The row is a warning if any differs from its recording.
-fn later_commands_note(experiment: &Experiment, runs: &[FinishedRun]) -> Option<About> {
+fn recorded_command_outcomes_note(experiment: &Experiment, runs: &[FinishedRun]) -> Option<About> {
     let columns = value_columns(experiment);
     let [recorded, otherwise] = OF_LATER_COMMANDS.map(|metric| -> Vec<u64> {
         let column = columns.iter().position(|name| name == metric.name);

@@ -174,16 +174,16 @@ impl<'a> SweepFigures<'a> {
         // The first of several columns is a count, which is 0 if there are no values.
         let has_value = |run: &FinishedRun| {
             names.iter().all(|name| {
-                let inputs = self.values_of_name(name, run);
+                let inputs = self.variable_values(name, run);
                 inputs.iter().skip(usize::from(inputs.len() > 1)).any(|value| *value != Value::Empty)
             })
         };
         let has_equal_inputs = |one: &FinishedRun, other: &FinishedRun| {
-            names.iter().all(|name| self.values_of_name(name, one) == self.values_of_name(name, other))
+            names.iter().all(|name| self.variable_values(name, one) == self.variable_values(name, other))
         };
         // `late / submitted` may stay 0 while its divisor changes.
         let result = |run: &FinishedRun| {
-            formula.value(&|name, places| match (&self.values_of_name(name, run)[..], places) {
+            formula.value(&|name, places| match (&self.variable_values(name, run)[..], places) {
                 ([Value::Number(number)], []) => Some(*number),
                 _ => None,
             })
@@ -197,7 +197,7 @@ impl<'a> SweepFigures<'a> {
     }
 
     /// The values of a formula's name in a run: one column, all columns of a sampled metric, or a setting.
-    fn values_of_name(&self, name: &str, FinishedRun { run, .. }: &FinishedRun) -> Vec<Value> {
+    fn variable_values(&self, name: &str, FinishedRun { run, .. }: &FinishedRun) -> Vec<Value> {
         let is_named = |column: &str| {
             column.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
         };

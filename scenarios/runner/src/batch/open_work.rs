@@ -6,7 +6,7 @@ use super::runs::{FinishedRun, value_columns};
 use crate::experiment::{Experiment, Point};
 
 /// Advice on how to let work finish, from the first run that ended with work in progress. Reports show it with censored values.
-pub(super) fn open_work_advice(experiment: &Experiment, runs: &[FinishedRun]) -> Option<&'static str> {
+pub(super) fn unfinished_work_advice(experiment: &Experiment, runs: &[FinishedRun]) -> Option<&'static str> {
     let columns = value_columns(experiment);
     runs.iter().find_map(|run| advice_for_run(run, &experiment.points[run.run.point as usize], &columns))
 }

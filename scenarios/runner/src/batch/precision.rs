@@ -34,7 +34,7 @@ enum HalfWidth {
 /// The minimum number of seeds. With fewer, an interval can be narrow by chance.
 const SEEDS_MIN: u64 = 30;
 /// A metric counts as constant once this number of seeds all gave the same value. Otherwise a true constant would run forever.
-const CONSTANT_AFTER_SEEDS: usize = 1_000;
+const SEEDS_TO_ASSUME_CONSTANT_METRIC: usize = 1_000;
 
 impl FromStr for Precision {
     type Err = String;
@@ -84,7 +84,7 @@ impl Precision {
             // The interval has no width, but a rare event may be missing. It is taken to change the value by its own size, as a
             // failure changes an availability of 1. A value of 0 gives no such scale.
             let runs = pool.means().len();
-            return runs >= CONSTANT_AFTER_SEEDS
+            return runs >= SEEDS_TO_ASSUME_CONSTANT_METRIC
                 || (value != 0.0 && unseen_share(runs) * value.abs() <= self.width.in_metric_unit(value));
         }
         self.width_ratio(pool).is_some_and(|width_ratio| width_ratio <= 1.0)
@@ -158,7 +158,7 @@ impl HalfWidth {
 #[must_use]
 pub fn precision_remarks(precision: &Precision, runs: &Runs, experiment: &Experiment) -> Vec<String> {
     /// The ratio of actual to requested interval width above which the target counts as far off.
-    const FAR_WIDTH_RATIO: f64 = 3.0;
+    const FAR_FROM_TARGET_WIDTH_RATIO: f64 = 3.0;
 
     let points = runs.values(experiment, &precision.metric);
     let mut remarks = Vec::new();
@@ -176,7 +176,7 @@ pub fn precision_remarks(precision: &Precision, runs: &Runs, experiment: &Experi
         ));
     }
     let width_ratio = points.iter().filter_map(|pool| precision.width_ratio(pool)).fold(0.0, f64::max);
-    if width_ratio.is_finite() && width_ratio > FAR_WIDTH_RATIO {
+    if width_ratio.is_finite() && width_ratio > FAR_FROM_TARGET_WIDTH_RATIO {
         // An interval shrinks with the root of the number of runs.
         let seeds = (experiment.seeds.end - experiment.seeds.start) as f64 * width_ratio * width_ratio;
         remarks.push(format!("this width may take about {:.0} seeds", (seeds / 100.0).ceil() * 100.0));

@@ -48,7 +48,7 @@ impl RetentionNeeds {
         let limits = RowCounts {
             values: samples_max(experiment),
             timeline: if is_first { (ROWS_ALL_MAX / experiment.points.len()).clamp(1, ROWS_MAX) } else { 0 },
-            bars: if is_first { bars_max(experiment, job.point) } else { 0 },
+            bars: if is_first { gantt_bars_max(experiment, job.point) } else { 0 },
         };
         let has_guests = experiment.points[job.point].has_guests();
         Self {
@@ -61,7 +61,7 @@ impl RetentionNeeds {
 }
 
 /// The maximum number of bars retained for a point: 0 unless a Gantt chart shows it. Each chart shows the first point it selects.
-fn bars_max(experiment: &Experiment, point: usize) -> usize {
+fn gantt_bars_max(experiment: &Experiment, point: usize) -> usize {
     let gantts = experiment.scenario().chart.iter().filter(|spec| spec.kind == Kind::Gantt);
     let first = |spec: &ChartSpec| experiment.points.iter().position(|at| spec.selects(&at.labels));
     match gantts.clone().any(|spec| first(spec) == Some(point)) {

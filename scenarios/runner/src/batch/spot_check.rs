@@ -32,7 +32,7 @@ pub fn spot_check(experiment: &Experiment, cached: &CachedRuns) -> SpotCheck {
             continue;
         };
         outcome.repeated += 1;
-        if !has_same_row(&run, &repeat_run(experiment, job)) {
+        if !have_same_digest_and_values(&run, &repeat_run(experiment, job)) {
             outcome.difference = Some(format!(
                 "`{name}` gives another result when seed {} is repeated, so something that it depends on has changed",
                 job.seed
@@ -52,7 +52,7 @@ fn repeat_run(experiment: &Experiment, job: Job) -> FinishedRun {
 }
 
 /// Compares digests and values, as the digest omits metrics that a class computes itself. Values compare as text, so NaN equals NaN.
-fn has_same_row(one: &FinishedRun, other: &FinishedRun) -> bool {
+fn have_same_digest_and_values(one: &FinishedRun, other: &FinishedRun) -> bool {
     let [one, other] = [one, other].map(|it| (&it.run.digest, format!("{:?}", it.run.values)));
     one == other
 }

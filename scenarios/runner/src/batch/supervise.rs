@@ -26,13 +26,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a step may compute or be blocked, unless `run.step_limit` is set. Most take microseconds.
 const STEP_TIME_MAX: Duration = Duration::from_millis(if cfg!(test) { 500 } else { 10_000 });
 /// Extra time for a guest, which interrupts its own step at `run.step_limit` and can then report the source line.
-const GUEST_GRACE: Duration = Duration::from_secs(2);
+const GUEST_STEP_LIMIT_GRACE: Duration = Duration::from_secs(2);
 /// The minimum time limit of the replay that finds a hung step's input. The replay also gets at least `REPLAY_TIME_FACTOR` step limits.
 const REPLAY_TIME_MIN: Duration = Duration::from_secs(60);
 const REPLAY_TIME_FACTOR: u32 = 6;
 /// The multiple of a step's time limit after which, in real time, the step counts as starved; but not before [`REAL_TIME_MAX`].
 const STARVATION_TIME_FACTOR: u32 = 60;
-const INPUT_BYTES_MAX: usize = 500;
+const SHOWN_HUNG_INPUT_BYTES_MAX: usize = 500;
 
 type ThreadJob = Box<dyn FnOnce() + Send>;
 
@@ -133,7 +133,7 @@ fn run_supervised<T: Send + 'static>(
     let runner = RUN_THREAD.take().unwrap_or_else(RunThread::start);
     let shared = Arc::clone(monitor);
     let step_limit = step_limit_of(ready);
-    let grace = if DESCRIBE_HANG.get().is_some() { GUEST_GRACE } else { Duration::ZERO };
+    let grace = if DESCRIBE_HANG.get().is_some() { GUEST_STEP_LIMIT_GRACE } else { Duration::ZERO };
     let step_time_max = step_limit.map_or(STEP_TIME_MAX, |limit| limit + grace);
     // If the thread has ended, the receiver below reports the disconnection.
     let _ = runner.jobs.send(Box::new(move || {
@@ -338,7 +338,7 @@ fn explain_hang(ready: &Arc<dyn Ready>, seed: u64, faults: Option<Vec<Timed>>, h
     };
     // The replay may still be running.
     monitor.end();
-    input.truncate(input.floor_char_boundary(INPUT_BYTES_MAX));
+    input.truncate(input.floor_char_boundary(SHOWN_HUNG_INPUT_BYTES_MAX));
     let message = format!("{}: {input}", step_limit_message(&**ready));
     RunOutcome {
         failure: Some(RunFailure { owed: RunGuarantee::NoHang, at, message }),

@@ -9,7 +9,7 @@ use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdict
 
 use super::runs::{FinishedRun, value_columns};
 use super::setup::{parameter_rows, protocols, setup_rows};
-use super::unused_parts::{drop_refuted_pattern_warnings, no_effect_warnings};
+use super::unused_parts::{drop_no_match_warnings_if_ever_matched, no_effect_warnings};
 use super::{
     JudgedResults, Results, Tally, bounds, input_usage, open_work, overlay_graphs, preview, verdicts,
 };
@@ -30,7 +30,7 @@ const VIOLATIONS_MAX: usize = 1_000;
 pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> JudgedResults {
     bounds::judge_across_points(experiment, &mut rows);
     verdicts::fill_check_columns(experiment, &mut rows);
-    drop_refuted_pattern_warnings(experiment, &mut rows);
+    drop_no_match_warnings_if_ever_matched(experiment, &mut rows);
     let mut verdicts = verdicts::count_verdicts(experiment, &rows);
     let strict_failure = verdicts::strict_failure(experiment, &rows, &verdicts);
     let stalled_runs = rows.iter().filter(|row| row.is_stalled(experiment)).count();
@@ -56,7 +56,7 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
     tables.about.extend(experiment.model_notes.iter().copied().map(model_note));
     tables.about.extend(super::warm_up::warm_up_note(experiment, &rows));
     tables.about.extend(super::no_effect_axes::flat_chart_notes(experiment, &rows));
-    tables.about.extend(open_work::open_work_advice(experiment, &rows).map(advice_on_open_work));
+    tables.about.extend(open_work::unfinished_work_advice(experiment, &rows).map(advice_on_open_work));
     let mut tally = Tally { runs: rows.len(), ..Tally::default() };
     for row in rows {
         tally.broken_runs += usize::from(!row.run.violated.is_empty());

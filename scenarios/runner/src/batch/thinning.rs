@@ -11,16 +11,16 @@ use crate::experiment::Experiment;
 use crate::experiment::server_figures::shown_series_name;
 
 /// The maximum number of changes in one series. [`Findings::series`] ignores further ones.
-const CHANGES_MAX: usize = 100_000;
+const CHANGES_PER_SERIES_MAX: usize = 100_000;
 
 pub(super) fn truncated_series(findings: &Findings) -> Vec<String> {
-    let full = findings.series.iter().filter(|(_, changes)| changes.len() == CHANGES_MAX);
+    let full = findings.series.iter().filter(|(_, changes)| changes.len() == CHANGES_PER_SERIES_MAX);
     full.map(|(name, _)| shown_series_name(name).into()).collect()
 }
 
 pub(super) fn truncated_series_warning(name: &str) -> String {
     format!(
-        "the chart of `{name}` over time has only the first {CHANGES_MAX} changes of a run: shorten the run"
+        "the chart of `{name}` over time has only the first {CHANGES_PER_SERIES_MAX} changes of a run: shorten the run"
     )
 }
 

@@ -26,7 +26,7 @@ const POINTS_NAMED_MAX: usize = 3;
 /// The warnings that the scenario file alone gives, followed by those about parts and axes that had no effect in the runs.
 pub(crate) fn no_effect_warnings(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<String> {
     let mut warnings = experiment.warnings().to_vec();
-    let points = unused_at_points(experiment, runs);
+    let points = unused_parts_by_point(experiment, runs);
     let parts: OrderedSet<Part> = points.values().flat_map(|unused| unused.keys().copied()).collect();
     // A protocol that runs no jobs may have said so itself.
     let is_cpu_named =
@@ -48,7 +48,7 @@ pub(crate) fn no_effect_warnings(experiment: &Experiment, runs: &[FinishedRun]) 
 }
 
 /// Drops each warning that a counting metric's pattern matched no output line, if the pattern did match in another run.
-pub(super) fn drop_refuted_pattern_warnings(experiment: &Experiment, runs: &mut [FinishedRun]) {
+pub(super) fn drop_no_match_warnings_if_ever_matched(experiment: &Experiment, runs: &mut [FinishedRun]) {
     let columns = value_columns(experiment);
     for count in
         output_metrics(&experiment.points).iter().filter(|metric| metric.yields == MetricKind::Number)
@@ -65,7 +65,7 @@ pub(super) fn drop_refuted_pattern_warnings(experiment: &Experiment, runs: &mut 
 type UnusedParts = OrderedMap<Part, OrderedSet<Reason>>;
 
 /// The unused parts of each point that has runs. A part is listed only if a run that did not fail gives a reason.
-fn unused_at_points(experiment: &Experiment, runs: &[FinishedRun]) -> OrderedMap<usize, UnusedParts> {
+fn unused_parts_by_point(experiment: &Experiment, runs: &[FinishedRun]) -> OrderedMap<usize, UnusedParts> {
     let column = value_columns(experiment).iter().position(|name| name == NO_EFFECT.name);
     let mut points: OrderedMap<usize, UnusedParts> = OrderedMap::new();
     for run in runs {

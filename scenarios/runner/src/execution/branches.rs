@@ -24,7 +24,7 @@ impl Plan {
 
 impl<P: Subject> Run<'_, P> {
     /// Runs until `at`, then runs a clone to its end. Returns the clone's digest, which must equal the final digest of the run itself.
-    pub(super) fn digest_of_copy(&mut self, at: Duration) -> u64 {
+    pub(super) fn clone_end_digest(&mut self, at: Duration) -> u64 {
         self.until(Time::ZERO + at, &mut None);
         let mut copy = self.clone();
         match with_isolated_context(|| caught(|| copy.run_to_end(&mut None))) {

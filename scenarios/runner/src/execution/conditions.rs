@@ -13,7 +13,7 @@ use crate::plan::checks::Origin;
 use crate::scenario::Rule;
 
 /// Divides `run.heal` to give the final window of a run, in which a condition that may flicker needs to be true only once.
-const FLICKER_WINDOW_DIVISOR: u64 = 10;
+const HEAL_TIME_TO_FINAL_WINDOW_RATIO: u64 = 10;
 
 /// The `always` and `eventually` conditions of one run, each tracked until it is decided.
 #[derive(Clone)]
@@ -80,7 +80,7 @@ impl<'a> Conditions<'a> {
             staying: Vec::new(),
             checked_at_end: Vec::new(),
             flicker_window_start: may_flicker
-                .then(|| heal - Duration::from_nanos(heal.as_nanos() / FLICKER_WINDOW_DIVISOR)),
+                .then(|| heal - Duration::from_nanos(heal.as_nanos() / HEAL_TIME_TO_FINAL_WINDOW_RATIO)),
             always: Vec::new(),
             eventually: Vec::new(),
             healed_at: None,

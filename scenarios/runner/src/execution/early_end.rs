@@ -17,7 +17,7 @@ impl<P: Subject> Run<'_, P> {
         if self.early_end.is_none()
             && self.world.now() >= Time::ZERO + self.prepared.plan.warmup
             && self.are_clients_done()
-            && self.observer.probe.holds_again(condition, &self.world)
+            && self.observer.probe.holds_cached(condition, &self.world)
         {
             self.early_end = Some(self.world.now());
         }

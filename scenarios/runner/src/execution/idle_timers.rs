@@ -9,9 +9,9 @@ use seedbed_sort::ColdSort;
 /// Minimum number of steps for a run to count as slow. A run with fewer takes less than a second or so.
 const SLOW_RUN_STEPS_MIN: u64 = 1_000_000;
 /// The number of steps that one command, fault or notice is assumed to cause.
-const STEPS_PER_ACTIVITY: u64 = 200;
+const ASSUMED_STEPS_PER_NON_TIMER_EVENT: u64 = 200;
 /// The steps that one timer is assumed to cause for each node: a message, its answer, and a sync.
-const STEPS_PER_TIMER_AND_NODE: u64 = 3;
+const ASSUMED_STEPS_PER_TIMER_PER_NODE: u64 = 3;
 /// The number of fired timers per sampled one, as finding a timer's name is slow. It is a prime, because timers fire in cycles.
 const TIMERS_PER_SAMPLE: u64 = 251;
 /// Maximum number of distinct timer names. Protocols in other languages may put numbers into these names.
@@ -47,9 +47,9 @@ impl IdleTimers {
 
     /// Returns a note that names the commonest timers, if idle timers have made this run of `steps` steps slow.
     pub(super) fn slowness_note(&self, steps: u64, nodes: u32) -> Option<String> {
-        let is_idle = steps >= SLOW_RUN_STEPS_MIN.max(self.activities * STEPS_PER_ACTIVITY);
+        let is_idle = steps >= SLOW_RUN_STEPS_MIN.max(self.activities * ASSUMED_STEPS_PER_NON_TIMER_EVENT);
         let is_of_timers =
-            steps <= self.fired_timers.saturating_mul(STEPS_PER_TIMER_AND_NODE * u64::from(nodes));
+            steps <= self.fired_timers.saturating_mul(ASSUMED_STEPS_PER_TIMER_PER_NODE * u64::from(nodes));
         if !is_idle || !is_of_timers || self.name_counts.is_empty() {
             return None;
         }

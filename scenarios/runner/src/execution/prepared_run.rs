@@ -276,7 +276,7 @@ impl<P: Subject> PreparedRun<P> {
                 Branches::Crashes { crashes, length } => {
                     return branches.extend(crashes.iter().map(|it| run.branch_at_crash(it, *length)));
                 }
-                Branches::Copies(times) => copies.extend(times.iter().map(|at| run.digest_of_copy(*at))),
+                Branches::Copies(times) => copies.extend(times.iter().map(|at| run.clone_end_digest(*at))),
             }
             run.run_to_end(&mut watch);
         });

@@ -24,7 +24,7 @@ use crate::plan::byzantine::WithoutLiars;
 use crate::plan::checks::BOUNDED_STATE;
 
 /// Maximum number of nodes for which a debug build compares each cached verdict with a full evaluation.
-const CACHE_CHECK_NODES_MAX: u32 = 128;
+const VERDICT_CACHE_ASSERT_NODES_MAX: u32 = 128;
 
 /// All probes and checkers of one run: the protocol's own, and the built-in ones.
 #[derive(Clone)]
@@ -258,7 +258,7 @@ impl<P: Subject> Probes<P> {
     }
 
     /// Like [`holds`](Self::holds), but uses cached verdicts where it can, because the simulator asks after each event.
-    pub(super) fn holds_again(&mut self, condition: &str, world: &World<P>) -> bool {
+    pub(super) fn holds_cached(&mut self, condition: &str, world: &World<P>) -> bool {
         let since = self.changes.for_condition(condition);
         let without_liars = WithoutLiars(world);
         let view: &dyn View<P> =
@@ -267,12 +267,12 @@ impl<P: Subject> Probes<P> {
             ready_holds_again(&mut self.built_in, condition, world.nodes(), since.stepped_nodes(), &|node| {
                 is_correct_node(node, world)
             })
-            .or_else(|| self.elections.as_mut()?.holds_again(condition, view))
+            .or_else(|| self.elections.as_mut()?.holds_cached(condition, view))
             .or_else(|| self.own_probe.holds_again(condition, since.stepped_nodes(), view));
         since.clear();
         let Some(holds) = cached else { return self.own_probe.holds(condition, view) };
         debug_assert!(
-            world.nodes() > CACHE_CHECK_NODES_MAX || holds == self.holds(condition, world),
+            world.nodes() > VERDICT_CACHE_ASSERT_NODES_MAX || holds == self.holds(condition, world),
             "`holds_again` says {holds} of `{condition}`, and `holds` does not"
         );
         holds

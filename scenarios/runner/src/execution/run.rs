@@ -53,9 +53,9 @@ pub struct Run<'a, P: Subject> {
 /// The number of events between two checks of a run's memory limits.
 const LIMIT_CHECK_INTERVAL: u64 = 1 << 16;
 /// The number of events in a run's first part, which an experiment repeats for one run as a determinism check.
-const REPEAT_CHECK_EVENTS: u64 = 1 << 14;
+const DETERMINISM_CHECK_EVENTS: u64 = 1 << 14;
 /// The determinism check hashes no further node states after this number of bytes. The other nodes' events are still hashed.
-const REPEAT_CHECK_STATE_BYTES: u64 = 16 << 20;
+const DETERMINISM_CHECK_STATE_BYTES: u64 = 16 << 20;
 /// Maximum number of pending events, in addition to [`PENDING_EVENTS_PER_NODE`] for each node.
 const PENDING_EVENTS_MAX: usize = 20_000_000;
 const PENDING_EVENTS_PER_NODE: usize = 16;
@@ -113,10 +113,10 @@ impl<P: Subject> Run<'_, P> {
             self.conditions.heal(healing);
             self.evaluate_conditions();
             for &from in after.iter().filter(|from| (healing..healing + heal).contains(from)) {
-                self.until_with_samples(from + Duration::from_nanos(1), heal, log);
+                self.sample_sizes_until(from + Duration::from_nanos(1), heal, log);
                 self.evaluate_conditions();
             }
-            self.until_with_samples(healing + heal, heal, log);
+            self.sample_sizes_until(healing + heal, heal, log);
         }
         self.run_overtime(log);
         if !self.is_cut_short {
@@ -148,7 +148,7 @@ impl<P: Subject> Run<'_, P> {
     fn evaluate_conditions(&mut self) {
         if self.conditions.are_open() && !self.is_in_overtime() {
             self.conditions
-                .evaluate_with(self.world.now(), |name| self.observer.probe.holds_again(name, &self.world));
+                .evaluate_with(self.world.now(), |name| self.observer.probe.holds_cached(name, &self.world));
             self.conditions.explain_stays_violations(&self.observer.probe, &self.world);
         }
     }
@@ -165,8 +165,9 @@ impl<P: Subject> Run<'_, P> {
                 return self.observer.monitor.rest();
             }
             self.events += 1;
-            if self.events == REPEAT_CHECK_EVENTS
-                && Arc::clone(&self.observer.monitor).first_part(|| self.digest(REPEAT_CHECK_STATE_BYTES))
+            if self.events == DETERMINISM_CHECK_EVENTS
+                && Arc::clone(&self.observer.monitor)
+                    .first_part(|| self.digest(DETERMINISM_CHECK_STATE_BYTES))
             {
                 let message = "the run was ended after its first part".into();
                 self.failure = Some(RunFailure { owed: RunGuarantee::BoundedRun, at: None, message });

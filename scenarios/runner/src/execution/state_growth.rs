@@ -78,7 +78,7 @@ struct SizeSample {
 
 impl<P: Subject> Run<'_, P> {
     /// Like [`until`](Self::until), but stops to sample the nodes' sizes. The run must have healed; `heal` is its time from then on.
-    pub(super) fn until_with_samples(
+    pub(super) fn sample_sizes_until(
         &mut self,
         limit: Time,
         heal: Duration,
@@ -160,7 +160,7 @@ impl GrowthChecker {
             let total = self.series(&|sample| sample.nodes.iter().map(bytes).sum());
             for node in 0..self.samples[0].nodes.len() {
                 let sizes = self.series(&|sample| bytes(&sample.nodes[node]));
-                match sizes.trend_given_total(&total) {
+                match sizes.trend_net_of_moves(&total) {
                     Trend::Bounded => {}
                     _ if needs_more => return Err(LIVE_DATA_GREW_REASON.into()),
                     Trend::Unclear => {
@@ -233,7 +233,7 @@ impl SizeSeries {
     }
 
     /// A node's trend, lowered by one level if the cluster's total rose by less than half as much: data may only have moved to the node.
-    fn trend_given_total(&self, total: &Self) -> Trend {
+    fn trend_net_of_moves(&self, total: &Self) -> Trend {
         let may_have_moved = 2 * total.median_rise() < self.median_rise();
         match self.trend() {
             Trend::Growing if may_have_moved => Trend::Unclear,
@@ -293,8 +293,8 @@ mod tests {
     #[test]
     fn what_other_nodes_lose_is_no_proof_of_a_leak() {
         let node = SizeSeries::of((0..SAMPLE_COUNT as u64).map(|time| 100 * time).collect());
-        assert_eq!(node.trend_given_total(&node), Trend::Growing);
-        assert_eq!(node.trend_given_total(&SizeSeries::of(vec![10_000; SAMPLE_COUNT])), Trend::Unclear);
+        assert_eq!(node.trend_net_of_moves(&node), Trend::Growing);
+        assert_eq!(node.trend_net_of_moves(&SizeSeries::of(vec![10_000; SAMPLE_COUNT])), Trend::Unclear);
     }
 
     #[test]

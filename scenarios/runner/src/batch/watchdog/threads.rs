@@ -8,7 +8,7 @@ use seedbed_contract::ordered::OrderedMap;
 /// The unit of CPU times in `/proc`.
 const CLOCK_TICK: Duration = Duration::from_millis(10);
 /// The number of fields of `stat` between the state and the time in user mode. See `proc_pid_stat(5)`.
-const FIELDS_BEFORE_TIMES: usize = 10;
+const STAT_FIELDS_BEFORE_CPU_TIMES: usize = 10;
 
 /// The operating system's id of a thread, if it is available.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -48,7 +48,7 @@ impl Usage {
         // The name of the thread comes before, and may have any characters.
         let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
         let is_runnable = matches!(fields.next()?, "R" | "D");
-        let user: u32 = fields.nth(FIELDS_BEFORE_TIMES)?.parse().ok()?;
+        let user: u32 = fields.nth(STAT_FIELDS_BEFORE_CPU_TIMES)?.parse().ok()?;
         let system: u32 = fields.next()?.parse().ok()?;
         Some(Self { cpu: CLOCK_TICK * user + CLOCK_TICK * system, is_runnable })
     }

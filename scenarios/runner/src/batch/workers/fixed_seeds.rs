@@ -32,17 +32,17 @@ pub(super) fn take_noted_seeds() -> SeedsByCallSite {
 }
 
 pub(super) fn warnings_after_run(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
-    compare_with_next_seed(ready, seed, FirstPart::Ignored)
+    detect_fixed_generator_seeds(ready, seed, FirstPart::Ignored)
 }
 
 /// The warnings about fixed seeds, found by repeating only the first part of an audited run. Policies may save files, so at a point
 /// with policies no other run may follow the full one.
 pub(super) fn warnings_after_audit(ready: &Arc<dyn Ready>, seed: u64) -> Vec<String> {
-    compare_with_next_seed(ready, seed, FirstPart::Alone)
+    detect_fixed_generator_seeds(ready, seed, FirstPart::Alone)
 }
 
 /// Repeats the run with the next seed, and returns the warnings of the call sites whose generator seeds mostly stay the same.
-fn compare_with_next_seed(ready: &Arc<dyn Ready>, seed: u64, extent: FirstPart) -> Vec<String> {
+fn detect_fixed_generator_seeds(ready: &Arc<dyn Ready>, seed: u64, extent: FirstPart) -> Vec<String> {
     let mut first = take_noted_seeds();
     if first.is_empty() {
         return Vec::new();

@@ -104,7 +104,7 @@ impl Observation {
 
     /// Fills in the answer within the guest's process. A package keeps the answer from when this process first imported it.
     #[must_use]
-    pub fn with_answer_in_guest(mut self) -> Self {
+    pub fn with_first_import_answer(mut self) -> Self {
         static ANSWERS_AT_FIRST_IMPORT: Mutex<OrderedMap<PathBuf, String>> = Mutex::new(OrderedMap::new());
         if self.question == QueryKind::Package {
             let mut imported = lock(&ANSWERS_AT_FIRST_IMPORT);

@@ -4,7 +4,7 @@ use seedbed_contract::__private::{Base, ELECTION_CONDITIONS, Leadership, Terms, 
 use seedbed_contract::settings::Shape;
 use seedbed_contract::{Check, Metric, Subject};
 
-use super::{LEADER, MAJORITY_LED, ONE_LEADER};
+use super::{LEADER_ROLE, MAJORITY_LED, ONE_LEADER};
 use crate::common::description::Description;
 use crate::plan::metrics::THROUGHPUT;
 
@@ -34,12 +34,12 @@ pub(crate) struct ElectionMetricSet {
 
 impl ElectionMetricSet {
     pub(crate) fn of<P: Subject>(description: &dyn Description<P>) -> Self {
-        if !description.roles().contains(&LEADER) {
+        if !description.roles().contains(&LEADER_ROLE) {
             return Self::default();
         }
         let rules = [description.conditions(), description.checks()].concat();
         let declarations = description.declarations();
-        Self::excluding_own(
+        Self::excluding_protocol_declared(
             &description.metrics(),
             &rules,
             &description.params(),
@@ -48,7 +48,7 @@ impl ElectionMetricSet {
         )
     }
 
-    fn excluding_own(
+    fn excluding_protocol_declared(
         own: &[Metric],
         own_rules: &[Check],
         params: &Shape,

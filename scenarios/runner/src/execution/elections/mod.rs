@@ -22,7 +22,7 @@ use self::tracker::{ElectionTracker, NodeStatus};
 use super::raw_tables::NoneOnClone;
 use crate::common::raw_folder::RawFolder;
 
-const LEADER: &str = "leader";
+const LEADER_ROLE: &str = "leader";
 const ONE_LEADER: &str = "one-leader";
 const MAJORITY_LED: &str = "majority-led";
 /// Maximum number of leaders whose followers a message lists.
@@ -70,7 +70,7 @@ impl<P: Subject> ElectionProbe<P> {
         match *what {
             Observation::Up { node, .. } => tracker.on_up(node, view.lost_data(node)),
             Observation::Down { node } => self.set_status(node, None, view),
-            Observation::Links => tracker.on_links(&ErasedView { view, quorums: self.quorums }),
+            Observation::Links => tracker.on_links_changed(&ErasedView { view, quorums: self.quorums }),
             Observation::Healed => tracker.on_healed(&ErasedView { view, quorums: self.quorums }),
             Observation::Reply { reply, .. } => tracker.has_served_client |= P::answer(reply) == Answer::Done,
             Observation::End => {
@@ -120,13 +120,13 @@ impl<P: Subject> ElectionProbe<P> {
     }
 
     /// Like [`holds`](Self::holds), but with a cache, for the simulator, which asks after each event.
-    pub(super) fn holds_again(&mut self, condition: &str, view: &dyn View<P>) -> Option<bool> {
+    pub(super) fn holds_cached(&mut self, condition: &str, view: &dyn View<P>) -> Option<bool> {
         self.has_condition(condition)
             .then(|| {
                 Some(
                     self.tracker
                         .as_mut()?
-                        .holds_again(condition, &ErasedView { view, quorums: self.quorums }),
+                        .holds_cached(condition, &ErasedView { view, quorums: self.quorums }),
                 )
             })?
             .or_else(|| self.holds(condition, view))
@@ -149,7 +149,7 @@ impl<P: Subject> ElectionProbe<P> {
         let role = state.role();
         let reported = self.following.map_or(Some(Following::default()), |following| following(state));
         let Following { leader, term, voters, .. } = reported.unwrap_or_default();
-        let leads = role == LEADER;
+        let leads = role == LEADER_ROLE;
         let belief = Belief { role, leads, term, leader: if leads { Some(node) } else { leader } };
         Some(NodeStatus { belief, is_voter: reported.is_some(), voters })
     }

@@ -13,8 +13,8 @@ use super::{MAJORITY_LED, ONE_LEADER};
 use crate::common::remarks::warn_of_results;
 use crate::plan::metrics::THROUGHPUT;
 
-const CANDIDATE: &str = "candidate";
-const DOWN: &str = "down";
+const CANDIDATE_ROLE: &str = "candidate";
+const DOWN_ROLE: &str = "down";
 
 const NO_FOLLOWER_WARNING: &str = "nodes have led, but no other node has ever named a leader, so none counts as reaching a majority: report whom each node follows";
 
@@ -51,7 +51,7 @@ impl TrackedNode {
     }
 
     fn role(&self) -> &'static str {
-        self.belief().map_or(DOWN, |belief| belief.role)
+        self.belief().map_or(DOWN_ROLE, |belief| belief.role)
     }
 
     fn leads(&self) -> bool {
@@ -175,9 +175,9 @@ impl ElectionTracker {
     ) {
         let now = view.now();
         self.has_seen_follower |= !belief.leads && belief.leader.is_some();
-        self.has_seen_candidate |= belief.role == CANDIDATE;
+        self.has_seen_candidate |= belief.role == CANDIDATE_ROLE;
         // A node may campaign and win in one step.
-        if belief.term > before.term && (belief.leads || belief.role == CANDIDATE) {
+        if belief.term > before.term && (belief.leads || belief.role == CANDIDATE_ROLE) {
             self.campaigns += 1;
             self.terms.note_campaign(node, belief.term, now);
         }
@@ -190,7 +190,7 @@ impl ElectionTracker {
                 self.has_won_without_majority || belief.term > 0 && self.lacked_majority(node, before, view);
         }
         // Inspecting the faults takes time for each node, so it is skipped for new followers.
-        if belief.leads || belief.role == CANDIDATE {
+        if belief.leads || belief.role == CANDIDATE_ROLE {
             self.successors.note_change(view);
         }
         let effective = self.leadership.effective();
@@ -256,7 +256,7 @@ impl ElectionTracker {
         }
     }
 
-    pub(super) fn on_links(&mut self, view: QuorumViewRef<'_>) {
+    pub(super) fn on_links_changed(&mut self, view: QuorumViewRef<'_>) {
         self.successors = Successors::default();
         self.leadership.note_links(view);
         self.recount_followers(view);
@@ -361,7 +361,7 @@ impl ElectionTracker {
         }
     }
 
-    pub(super) fn holds_again(&mut self, condition: &str, view: QuorumViewRef<'_>) -> bool {
+    pub(super) fn holds_cached(&mut self, condition: &str, view: QuorumViewRef<'_>) -> bool {
         // Without a leader, the verdict also depends on who has become Byzantine.
         if condition != ONE_LEADER || self.leaders.is_empty() {
             return self.holds(condition, view);
@@ -412,7 +412,7 @@ impl ElectionTracker {
         // Only a rising term shows the second campaign of a candidate. So without terms, these metrics have no value.
         if self.campaigns > 0 {
             measured.number(Leadership::CAMPAIGNS.name, self.campaigns as f64);
-            let candidates = self.members.iter().filter(|member| member.role() == CANDIDATE);
+            let candidates = self.members.iter().filter(|member| member.role() == CANDIDATE_ROLE);
             self.terms.report(&candidates.map(|member| member.term).collect::<Vec<_>>(), &mut measured);
         }
         if findings.spans.is_empty() {

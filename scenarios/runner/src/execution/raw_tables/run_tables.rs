@@ -18,12 +18,12 @@ const NODES: RawTable = RawTable::new("nodes", &["node", "state", "from_ns", "to
 const LINKS: RawTable = RawTable::new("links", &["from", "to", "state", "from_ns", "to_ns"]);
 const MESSAGES: RawTable = RawTable::new("messages", &["at_ns", "from", "to", "kind", "bytes", "true_kind"]);
 
-const UP: &str = "up";
-const PAUSED: &str = "paused";
-const DOWN: &str = "down";
-const CUT: &str = "cut";
-const LOST: &str = "lost";
-const DEGRADED: &str = "degraded";
+const NODE_UP: &str = "up";
+const NODE_PAUSED: &str = "paused";
+const NODE_DOWN: &str = "down";
+const LINK_CUT: &str = "cut";
+const LINK_LOST: &str = "lost";
+const LINK_DEGRADED: &str = "degraded";
 
 pub(crate) struct RunTables {
     /// The [true kind](Wire::true_kind) of the next message that is sent.
@@ -59,12 +59,12 @@ impl RunTables {
                 for to in nodes().filter(|to| !carries_messages(network, from, *to)) {
                     folder.write(
                         &LINKS,
-                        &[from.into(), to.into(), LOST.into(), Time::ZERO.into(), None::<Time>.into()],
+                        &[from.into(), to.into(), LINK_LOST.into(), Time::ZERO.into(), None::<Time>.into()],
                     );
                 }
             }
         }
-        let before_start = NodeInterval { state: DOWN, since: Time::ZERO };
+        let before_start = NodeInterval { state: NODE_DOWN, since: Time::ZERO };
         Self {
             true_kind: None,
             folder,
@@ -90,8 +90,8 @@ impl RunTables {
                 ];
                 self.folder.write(&MESSAGES, &row);
             }
-            Observation::Up { node, .. } => self.set_node_state(node, UP, now, view.node_cpu(node)),
-            Observation::Down { node } => self.set_node_state(node, DOWN, now, view.node_cpu(node)),
+            Observation::Up { node, .. } => self.set_node_state(node, NODE_UP, now, view.node_cpu(node)),
+            Observation::Down { node } => self.set_node_state(node, NODE_DOWN, now, view.node_cpu(node)),
             Observation::Healed => self.end_link_faults(&|_| true, Some(now)),
             Observation::End => {
                 for node in (0..view.nodes()).map(NodeId) {
@@ -109,16 +109,16 @@ impl RunTables {
     }
 
     pub(crate) fn set_paused(&mut self, node: NodeId, is_paused: bool, now: Time, cpu: Option<NodeCpu>) {
-        self.set_node_state(node, if is_paused { PAUSED } else { UP }, now, cpu);
+        self.set_node_state(node, if is_paused { NODE_PAUSED } else { NODE_UP }, now, cpu);
     }
 
     pub(crate) fn on_fault(&mut self, action: &Action, now: Time) {
         match action {
             Action::Disturb { number, from, to, how } => {
                 let state = match how {
-                    Disturbance::Cut => CUT,
-                    Disturbance::Loss(TOTAL_LOSS) => LOST,
-                    Disturbance::Loss(_) | Disturbance::Delay(_) => DEGRADED,
+                    Disturbance::Cut => LINK_CUT,
+                    Disturbance::Loss(TOTAL_LOSS) => LINK_LOST,
+                    Disturbance::Loss(_) | Disturbance::Delay(_) => LINK_DEGRADED,
                 };
                 self.link_faults.push(LinkFault {
                     number: *number,
@@ -160,8 +160,8 @@ impl RunTables {
             return;
         }
         let before = self.nodes[node.0 as usize];
-        let is_start_at_zero = now == Time::ZERO && before.state == DOWN;
-        let is_paused_start = state == PAUSED && before.since == now;
+        let is_start_at_zero = now == Time::ZERO && before.state == NODE_DOWN;
+        let is_paused_start = state == NODE_PAUSED && before.since == now;
         if !is_start_at_zero && !is_paused_start {
             self.write_node_interval(node, Some(now), cpu);
         }

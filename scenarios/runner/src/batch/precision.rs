@@ -157,7 +157,6 @@ impl HalfWidth {
 /// The remarks after a round of `--until`: what constant values prove, and an estimate of the seeds needed if the target is far off.
 #[must_use]
 pub fn precision_remarks(precision: &Precision, runs: &Runs, experiment: &Experiment) -> Vec<String> {
-    /// The ratio of actual to requested interval width above which the target counts as far off.
     const FAR_FROM_TARGET_WIDTH_RATIO: f64 = 3.0;
 
     let points = runs.values(experiment, &precision.metric);

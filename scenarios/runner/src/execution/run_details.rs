@@ -16,7 +16,7 @@ pub(crate) struct RunDetails {
     pub(crate) crashes_in_steps: Vec<DiskLoss>,
     pub(crate) has_changed_message: bool,
     pub(crate) has_used_disk: bool,
-    /// When `run.end_when` has ended the time before healing.
+    /// The time at which `run.end_when` cut short the phase before healing.
     pub(crate) early_end: Option<Time>,
     pub(crate) left_down: Vec<u32>,
 }

@@ -35,12 +35,12 @@ impl CaseCounts {
     }
 
     fn count_and_reason(&self, check: &str) -> Option<(u64, &'static str)> {
-        const NO_LEADER: &str = "no node became leader";
-        const NO_COMMIT: &str = "no entry was committed";
-        let with_leader = |reason| if self.leaders == 0 { NO_LEADER } else { reason };
-        let with_commit = |reason| if self.commits == 0 { NO_COMMIT } else { reason };
+        const NO_LEADER_REASON: &str = "no node became leader";
+        const NO_COMMIT_REASON: &str = "no entry was committed";
+        let with_leader = |reason| if self.leaders == 0 { NO_LEADER_REASON } else { reason };
+        let with_commit = |reason| if self.commits == 0 { NO_COMMIT_REASON } else { reason };
         Some(match check {
-            "election-safety" => (self.leaders, NO_LEADER),
+            "election-safety" => (self.leaders, NO_LEADER_REASON),
             "one-vote" => (self.votes, "no node has voted"),
             "append-only" => (self.appends, with_leader("the log of no leader has changed")),
             "log-matching" => (self.matched_entries, with_leader("no entry has reached a second log")),
@@ -50,7 +50,7 @@ impl CaseCounts {
             "state-machine-safety" => {
                 (self.matched_commits, with_commit("no second node has committed an entry"))
             }
-            "nothing-lost" => (self.commits, NO_COMMIT),
+            "nothing-lost" => (self.commits, NO_COMMIT_REASON),
             "successor-caught-up" => (self.handovers, with_leader("no leader has handed over the lead")),
             _ => return None,
         })

@@ -66,7 +66,7 @@ impl<M: Machine> Group<M> {
     /// Terms of two histories say nothing about which one is newer. The answer would depose that leader, this node could win the
     /// next election, and all who serve the other history would halt in its place. So a node without a leader first compares
     /// what the sender has committed with its own commits. In one history they never differ, however old the sender is.
-    pub(super) fn check_stale_leader(
+    pub(super) fn admit_stale_leader_or_halt(
         &mut self,
         from: NodeId,
         message: &<Self as Protocol>::Message,
@@ -92,7 +92,7 @@ impl<M: Machine> Group<M> {
             && let Some(count) = committed.index.checked_sub(after.index)
         {
             let count = entries.len().min(usize::try_from(count).unwrap_or(usize::MAX));
-            if !self.check_entries(from, *after, &entries[..count], cx) {
+            if !self.admit_entries_or_halt(from, *after, &entries[..count], cx) {
                 return false;
             }
         }
@@ -101,11 +101,11 @@ impl<M: Machine> Group<M> {
             self.lineage.has_rival_leader(*mark) && self.known_commit().term >= mark.term
         });
         self.halt_if_contradicted(is_of_second_leader, from, cx)
-            && self.check_snapshot(from, committed, stamp.and_then(LogStamp::lineage), cx)
+            && self.admit_snapshot_or_halt(from, committed, stamp.and_then(LogStamp::lineage), cx)
     }
 
     /// Checks a leader's entries, which follow on `after`. Halts and returns false if they contradict this node's commits.
-    pub(super) fn check_entries(
+    pub(super) fn admit_entries_or_halt(
         &mut self,
         leader: NodeId,
         after: Position,
@@ -121,7 +121,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Checks a leader's snapshot, which ends with the entry `at`. Halts and returns false if it contradicts this node's commits.
-    pub(super) fn check_snapshot(
+    pub(super) fn admit_snapshot_or_halt(
         &mut self,
         leader: NodeId,
         at: Position,
@@ -139,7 +139,7 @@ impl<M: Machine> Group<M> {
 
     /// Checks a leader's stamp. Halts and returns false if it contradicts this node's commits. Otherwise, truncates the log before the
     /// first term that had a rival leader, and adopts the marks. It also adopts the identity, unless it has one and knows a commit.
-    pub(super) fn check_leader_stamp(
+    pub(super) fn adopt_stamp_or_halt(
         &mut self,
         leader: NodeId,
         stamp: Option<&LogStamp>,

@@ -92,7 +92,7 @@ impl DiskLosses {
         self.excused.contains(check)
     }
 
-    pub(super) fn any_voter_reaches(&self, index: u64) -> bool {
+    pub(super) fn any_voter_stores_index(&self, index: u64) -> bool {
         self.voter_disks().any(|disk| disk.last.index >= index)
     }
 

@@ -74,13 +74,15 @@ impl<M: Machine> Group<M> {
             && self.leader_match.leader == from
             && after == self.log.last()
         {
-            return self.append_unfenced(from, term, entries, cx);
+            return self.append_from_deposed_leader(from, term, entries, cx);
         }
         if !follows {
             // The answer carries this node's term, so a deposed leader steps down.
             return self.acknowledge_entries(from, 0, cx);
         }
-        if !self.check_entries(from, after, &entries, cx) || !self.check_leader_stamp(from, stamp, cx) {
+        if !self.admit_entries_or_halt(from, after, &entries, cx)
+            || !self.adopt_stamp_or_halt(from, stamp, cx)
+        {
             return;
         }
         self.cluster_commit = self.cluster_commit.max(committed);
@@ -103,7 +105,7 @@ impl<M: Machine> Group<M> {
             }
             self.append_from_leader(index, entry, cx);
         }
-        self.extend_match(last);
+        self.advance_leader_match(last);
         self.acknowledge_entries(from, last, cx);
         // Entries after the match may still be those of an earlier leader, so the commit index stops there.
         self.commit_upto(committed.index.min(self.leader_match.index), cx);
@@ -118,7 +120,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Appends and acknowledges the entries of a deposed leader. This is the deliberate bug [`Flaw::Unfenced`].
-    fn append_unfenced(
+    fn append_from_deposed_leader(
         &mut self,
         from: NodeId,
         term: u64,
@@ -133,7 +135,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Records that the log is the same as that of the present leader up to the index `upto`.
-    fn extend_match(&mut self, upto: u64) {
+    fn advance_leader_match(&mut self, upto: u64) {
         self.leader_match.index = self.leader_match.index.max(upto);
         self.leader_match.term = self.term();
         self.leader_match.leader = self.leader().unwrap_or(self.me);
@@ -201,12 +203,14 @@ impl<M: Machine> Group<M> {
             return self.acknowledge_entries(from, 0, cx);
         }
         let lineage = stamp.as_ref().and_then(LogStamp::lineage);
-        if !self.check_snapshot(from, at, lineage, cx) || !self.check_leader_stamp(from, stamp.as_ref(), cx) {
+        if !self.admit_snapshot_or_halt(from, at, lineage, cx)
+            || !self.adopt_stamp_or_halt(from, stamp.as_ref(), cx)
+        {
             return;
         }
         if at.index <= self.commit_index || self.log.contains(at) {
             // The snapshot is committed, so this log is the leader's up to there.
-            self.extend_match(at.index.max(self.commit_index));
+            self.advance_leader_match(at.index.max(self.commit_index));
             self.acknowledge_entries(from, self.leader_match.index, cx);
             return self.commit_upto(at.index, cx);
         }

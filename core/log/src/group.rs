@@ -548,7 +548,7 @@ impl<M: Machine> Group<M> {
             self.raise_version_floor(stamp.version_floor, cx);
             self.lost_commit = self.lost_commit.max(stamp.lost_commit);
         }
-        if !self.check_stale_leader(from, &message, stamp.as_ref(), cx) {
+        if !self.admit_stale_leader_or_halt(from, &message, stamp.as_ref(), cx) {
             return;
         }
         self.record_liveness(from, &message, cx);
@@ -628,7 +628,7 @@ impl<M: Machine> Group<M> {
         self.step_election(|raft, cx| raft.step(Input::Message { from, message, blob: None }, cx), cx);
         if is_heartbeat && self.leader() == Some(from) {
             let is_current = matches!(message, raft::Message::Heartbeat { term, .. } if term == self.term());
-            if is_current && !self.check_leader_stamp(from, stamp, cx) {
+            if is_current && !self.adopt_stamp_or_halt(from, stamp, cx) {
                 return;
             }
             self.leader_seen_at = cx.now;

@@ -109,16 +109,16 @@ impl<E: Serialize> Log<E> {
     /// Replaces the entries up to this index by their encodings, which take a fifth of the memory. Nobody may read them afterwards.
     /// The encodings stay, because the digest of a run covers them.
     pub(super) fn pack_upto(&mut self, upto: u64) {
-        while self.last_packed() < upto && self.packed_count < self.entries.len() {
+        while self.last_packed_index() < upto && self.packed_count < self.entries.len() {
             let entry = self.entries[self.packed_count].entry.take().expect("entries are packed in order");
-            let size = self.bytes_between(self.last_packed(), self.last_packed() + 1);
+            let size = self.bytes_between(self.last_packed_index(), self.last_packed_index() + 1);
             self.packed_bytes.push(&entry, size);
             self.packed_count += 1;
         }
     }
 
     /// The index of the last packed entry, or of the base. Only later entries can be read.
-    pub(super) const fn last_packed(&self) -> u64 {
+    pub(super) const fn last_packed_index(&self) -> u64 {
         self.base.index + self.packed_count as u64
     }
 

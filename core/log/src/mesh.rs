@@ -20,13 +20,13 @@ const WINDOW_BYTES: u64 = 2 << 20;
 /// The maximum number of blobs in flight to one peer.
 const WINDOW_BLOBS: usize = 256;
 /// The maximum of bytes in flight that are resent without a loss probe first. With more, the link may just be slow.
-const BLIND_RETRANSMISSION_MAX: u64 = 4 << 10;
+const RESENT_BYTES_WITHOUT_PROBE_MAX: u64 = 4 << 10;
 /// The time for which a silent peer's queue is kept. A lost peer may not have lost this node, and still wait for its answers.
 const LOST_PEER_RETENTION: Duration = Duration::from_secs(10);
 /// The maximum number of bytes that are queued for one peer, including those in flight. Further blobs are refused.
 const QUEUED_BYTES_MAX: u64 = 256 << 20;
 const QUEUED_BLOBS_MAX: usize = 8192;
-const INCARNATION_LIMIT: u64 = 1 << 52;
+const RANDOM_INCARNATION_BOUND: u64 = 1 << 52;
 
 /// A message between two nodes, with a status `S` or with a header `H` that describes a blob.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -145,7 +145,7 @@ impl<S: Data, H: Data> Mesh<S, H> {
 
     /// Draws the incarnation by which peers tell this start of the node from earlier ones.
     pub fn start<P: Protocol>(&mut self, cx: &mut Context<'_, P>) {
-        self.incarnation = cx.dice.below(INCARNATION_LIMIT);
+        self.incarnation = cx.dice.below(RANDOM_INCARNATION_BOUND);
         self.last_number = self.incarnation;
     }
 
@@ -196,7 +196,7 @@ impl<S: Data, H: Data> Mesh<S, H> {
         for (node, peer) in self.peers.iter_mut().filter(|(_, peer)| !peer.is_lost) {
             if cx.now.since(peer.heard_at) >= PEER_TIMEOUT {
                 lost.push(*node);
-            } else if peer.is_overdue(cx.now) && peer.bytes_in_flight() > BLIND_RETRANSMISSION_MAX {
+            } else if peer.is_overdue(cx.now) && peer.bytes_in_flight() > RESENT_BYTES_WITHOUT_PROBE_MAX {
                 cx.send_now(*node, peer.loss_probe(self.incarnation, &mut self.last_number).into());
             } else if peer.is_overdue(cx.now) {
                 peer.rewind_window();

@@ -246,14 +246,14 @@ pub enum Message<E, Q, A> {
 }
 
 /// The maximum bytes of entries in a batch on the control lane. On a narrow link, more would delay the heartbeats behind it.
-pub(super) const SHORT_BATCH_MAX: usize = 4 << 10;
+pub(super) const SHORT_BATCH_BYTES_MAX: usize = 4 << 10;
 /// The maximum bytes of a request or an answer on the control lane. Many travel at once, so this is about one packet.
-pub(super) const SHORT_REQUEST_MAX: u64 = 1400;
+pub(super) const SHORT_REQUEST_BYTES_MAX: u64 = 1400;
 
-/// The encoded length of a request, a change or an answer if it exceeds [`SHORT_REQUEST_MAX`], and otherwise 0.
+/// The encoded length of a request, a change or an answer if it exceeds [`SHORT_REQUEST_BYTES_MAX`], and otherwise 0.
 pub(super) fn bulk_bytes(value: &impl Serialize) -> u64 {
     let size = encoded_bytes(value);
-    if size > SHORT_REQUEST_MAX { size } else { 0 }
+    if size > SHORT_REQUEST_BYTES_MAX { size } else { 0 }
 }
 
 pub(super) fn encoded_bytes(value: &impl Serialize) -> u64 {
@@ -281,7 +281,7 @@ impl<E: Data, Q: Data, A: Data> Wire for Message<E, Q, A> {
             Self::Append { entries, .. } => {
                 let room_left = entries
                     .iter()
-                    .try_fold(SHORT_BATCH_MAX, |room, entry| room.checked_sub(entry.encoded_len()));
+                    .try_fold(SHORT_BATCH_BYTES_MAX, |room, entry| room.checked_sub(entry.encoded_len()));
                 room_left.is_none()
             }
             _ => false,

@@ -6,7 +6,7 @@ use seedbed_contract::__private::time_at_min_rate;
 use seedbed_contract::{CommandId, Duration, Machine, NodeId, Time};
 use serde::Serialize;
 
-use super::messages::{Ask, SHORT_BATCH_MAX, SHORT_REQUEST_MAX, encoded_bytes};
+use super::messages::{Ask, SHORT_BATCH_BYTES_MAX, SHORT_REQUEST_BYTES_MAX, encoded_bytes};
 
 /// The time after which an unanswered short request is sent again to the same leader.
 pub(super) const RESEND_TIMEOUT: Duration = Duration::from_secs(1);
@@ -42,7 +42,7 @@ pub(super) struct PendingRequest<M: Machine> {
 impl<M: Machine> PendingRequest<M> {
     pub(super) fn new(command: CommandId, ask: Ask<M::Entry, M::Query>, now: Time) -> Self {
         let bytes = encoded_bytes(&ask);
-        let is_long = bytes > SHORT_REQUEST_MAX;
+        let is_long = bytes > SHORT_REQUEST_BYTES_MAX;
         Self {
             command,
             bulk_bytes: if is_long { bytes } else { 0 },
@@ -78,7 +78,7 @@ impl<M: Machine> PendingRequest<M> {
 /// The extra time for which a node's short changes, of `short_bytes` bytes together, may fill its link. No answer comes meanwhile,
 /// because the node's acknowledgements queue behind them. It leaves time for a second try.
 pub(super) fn queueing_allowance(short_bytes: u64, patience: Duration) -> Duration {
-    if short_bytes <= SHORT_BATCH_MAX as u64 {
+    if short_bytes <= SHORT_BATCH_BYTES_MAX as u64 {
         return Duration::ZERO;
     }
     time_at_min_rate(short_bytes).min(Duration::from_nanos(patience.as_nanos() / 2))

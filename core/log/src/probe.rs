@@ -84,7 +84,7 @@ pub const CONDITIONS: &[Check] = &[
 /// Measures and checks a group.
 #[derive(Clone, Debug)]
 pub struct GroupProbe<M: Machine> {
-    nodes: Vec<LastObserved>,
+    nodes: Vec<LastObservedReplica>,
     leaders: OrderedMap<u64, NodeId>,
     /// The candidate that each node has voted for, by term.
     votes: OrderedMap<(u64, NodeId), NodeId>,
@@ -155,7 +155,7 @@ struct WaiverInputs {
 
 /// A node's log end, commit index and leadership when the probe last checked it.
 #[derive(Clone, Copy, Debug, Default)]
-struct LastObserved {
+struct LastObservedReplica {
     last: Position,
     committed: u64,
     /// The term in which the node leads.
@@ -254,7 +254,7 @@ impl<M: MachineSubject> GroupProbe<M> {
 impl<M: Machine> GroupProbe<M> {
     pub(super) fn for_nodes(config: &super::Config<M::Rules>, nodes: u32) -> Self {
         Self {
-            nodes: vec![LastObserved::default(); nodes as usize],
+            nodes: vec![LastObservedReplica::default(); nodes as usize],
             leaders: OrderedMap::new(),
             votes: OrderedMap::new(),
             entries: OrderedMap::new(),
@@ -522,7 +522,7 @@ impl<M: Machine> GroupProbe<M> {
 
     fn on_node_up(&mut self, node: NodeId, view: &dyn View<Group<M>>) {
         if let Some(seen) = self.nodes.get_mut(node.0 as usize) {
-            *seen = LastObserved::default();
+            *seen = LastObservedReplica::default();
         }
         if let Some(noted) = self.commit_notes.get_mut(node.0 as usize) {
             noted.in_flight = None;
@@ -587,7 +587,7 @@ impl<M: Machine> GroupProbe<M> {
         let Some(&seen) = self.nodes.get(node.0 as usize) else { return };
         self.version_offset = self.version_offset.max(state.state.version_of(0));
         self.check_commit_is_kept(node, state, view.now(), findings);
-        let now = LastObserved {
+        let now = LastObservedReplica {
             last: state.log.last(),
             committed: state.commit_index,
             leads: state.leads().then(|| state.term()),
@@ -613,7 +613,7 @@ impl<M: Machine> GroupProbe<M> {
         self.check_committed_entries(node, seen.committed, state, view, findings);
         self.nodes[node.0 as usize] = now;
         if state.config.packs_entries {
-            self.forget_entries_upto(state.log.last_packed());
+            self.forget_entries_upto(state.log.last_packed_index());
         }
     }
 
@@ -775,7 +775,7 @@ impl<M: Machine> GroupProbe<M> {
             self.losses.on_data_lost(erased, view);
             self.forget_lost_entries_and_votes();
         }
-        if !self.losses.any_voter_reaches(self.acknowledged)
+        if !self.losses.any_voter_stores_index(self.acknowledged)
             && live_replicas(view).all(|(_, state)| state.log.last().index < self.acknowledged)
         {
             self.unjudged.insert(

@@ -205,7 +205,7 @@ impl<M: Machine> Group<M> {
                 self.lost_commit = self.cluster_commit;
                 cx.notify(Notice::CommitLost { committed: self.cluster_commit.index });
             }
-            self.skip_lost_versions(cx);
+            self.raise_version_floor_past_lost_writes(cx);
         }
         self.set_recovery_target(target, must_vote);
         if has_enough_answers && holds_target && leader_has_answered.unwrap_or(tally.is_complete || must_vote)
@@ -311,7 +311,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Raises the version floor when too few whole voters have answered to rule out lost writes, whose versions must not be reused.
-    fn skip_lost_versions(&mut self, cx: &mut Cx<'_, M>) {
+    fn raise_version_floor_past_lost_writes(&mut self, cx: &mut Cx<'_, M>) {
         let DiskTrust::Recovering(recovery) = &self.standing else { return };
         let floors = recovery.answers.values().map(|report| report.restore_floor);
         let floors: Option<Vec<u64>> = floors.chain([self.recovery_report().restore_floor]).collect();

@@ -21,17 +21,17 @@ use super::signals::RequestSignal;
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 const FIRST_REQUEST_NUMBER_MAX: u64 = 1 << 40;
 /// The request number with which a node asks who leads. No request of a client has it.
-const LEADER_SEARCH_NUMBER: u64 = 0;
+const LEADER_SEARCH_REQUEST_NUMBER: u64 = 0;
 const PENDING_REQUESTS_MAX: usize = 65_536;
 /// The maximum size of each part of a change that is split across several log entries.
 const PART_BYTES_MAX: usize = 60 << 10;
 /// The limit on the bytes of pending long requests. Above it, the node refuses new long requests, which its link would drop.
 const BULK_BYTES_MAX: u64 = 4 << 20;
-/// The smaller limit that replaces [`BULK_BYTES_MAX`] while a long request has waited for [`OVERLOAD_DELAY`].
+/// The smaller limit that replaces [`BULK_BYTES_MAX`] while a long request has waited for [`OVERLOAD_WAIT_MIN`].
 const OVERLOADED_BULK_BYTES_MAX: u64 = 256 << 10;
-const OVERLOAD_DELAY: Duration = Duration::from_secs(2);
+const OVERLOAD_WAIT_MIN: Duration = Duration::from_secs(2);
 /// The latency from which an answer is taken to have waited in a queue.
-const QUEUEING_DELAY: Duration = Duration::from_millis(500);
+const QUEUED_LATENCY_MIN: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
@@ -120,7 +120,7 @@ impl<M: Machine> ClientRequests<M> {
     }
 
     /// Marks a request's long answer as lost, because the marker behind it has arrived while the request is still pending.
-    pub(super) fn on_answer_marker(&mut self, number: u64) {
+    pub(super) fn mark_answer_lost_if_pending(&mut self, number: u64) {
         if let Some(waiting) = self.waiting.get_mut(&number) {
             waiting.is_answer_lost = true;
         }
@@ -129,13 +129,13 @@ impl<M: Machine> ClientRequests<M> {
     /// Extends the timeouts of later requests, if a slow answer shows that they wait in a queue.
     fn on_answered(&mut self, number: u64, waiting: &PendingRequest<M>, answer: &M::Answer, now: Time) {
         // A local read waits for news, and not for its turn.
-        if now.since(waiting.since) < QUEUEING_DELAY || matches!(waiting.ask, Ask::ReadLocal(_)) {
+        if now.since(waiting.since) < QUEUED_LATENCY_MIN || matches!(waiting.ask, Ask::ReadLocal(_)) {
             return;
         }
         let bytes = waiting.bulk_bytes + bulk_bytes(answer);
         // A short request that was sent again may be late because it was lost.
         let has_queued =
-            waiting.tries == 1 && waiting.sent.is_some_and(|(_, at)| now.since(at) >= QUEUEING_DELAY);
+            waiting.tries == 1 && waiting.sent.is_some_and(|(_, at)| now.since(at) >= QUEUED_LATENCY_MIN);
         if bytes > 0 || has_queued {
             let until = now + time_at_min_rate(bytes.min(PART_BYTES_MAX as u64));
             self.progress = Some(QueueProgress { after: number, until });
@@ -292,7 +292,7 @@ impl<M: Machine> Group<M> {
                 waiting.queued_until = waiting.queued_until.max(progress.until);
             }
             self.requests.is_overloaded |=
-                has_leader && waiting.bulk_bytes > 0 && cx.now.since(waiting.since) >= OVERLOAD_DELAY;
+                has_leader && waiting.bulk_bytes > 0 && cx.now.since(waiting.since) >= OVERLOAD_WAIT_MIN;
             let asker = Asker { node: self.me, number: *number };
             let is_pending = || self.leading.as_ref().is_some_and(|leading| leading.is_pending(asker));
             if waiting.has_timed_out(patience, has_leader, cx.now) {
@@ -324,7 +324,7 @@ impl<M: Machine> Group<M> {
     /// Asks the cluster's other nodes who leads. A node outside the log knows only the initial voters, which may all have gone.
     fn search_leader(&self, cx: &mut Cx<'_, M>) {
         for node in self.other_cluster_nodes().filter(|node| !self.members().contains(*node)) {
-            cx.send_now(node, Message::Request { number: LEADER_SEARCH_NUMBER, ask: Ask::Status });
+            cx.send_now(node, Message::Request { number: LEADER_SEARCH_REQUEST_NUMBER, ask: Ask::Status });
         }
     }
 
@@ -336,7 +336,7 @@ impl<M: Machine> Group<M> {
         cx: &mut Cx<'_, M>,
     ) {
         match number {
-            LEADER_SEARCH_NUMBER => self.suggest_leader(from, cx),
+            LEADER_SEARCH_REQUEST_NUMBER => self.suggest_leader(from, cx),
             _ => self.reply_to_client(number, outcome, cx),
         }
     }
@@ -397,7 +397,7 @@ impl<M: Machine> Group<M> {
         leader: Option<NodeId>,
         cx: &mut Cx<'_, M>,
     ) {
-        if number == LEADER_SEARCH_NUMBER {
+        if number == LEADER_SEARCH_REQUEST_NUMBER {
             return leader.into_iter().for_each(|leader| self.suggest_leader(leader, cx));
         }
         // A deposed leader may be named by a node that still follows it. Without a leader of its own, it would ask that node again at

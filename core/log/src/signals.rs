@@ -22,7 +22,7 @@ pub const SIGNAL_KIND: &str = "LogSignal";
 /// The first byte of a signal. No [stamp](super::stamp) begins with it, so earlier releases drop the blob.
 const SIGNAL_PREFIX: u8 = u8::MAX;
 /// The number of recent long answers that a node is sure to remember. It remembers at most twice as many.
-const TRACKED_ANSWERS_MIN: usize = 4096;
+const REMEMBERED_LONG_ANSWERS_MIN: usize = 4096;
 
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) enum RequestSignal {
@@ -65,7 +65,7 @@ impl LongAnswers {
 
     /// Records a long answer. Returns false if one to this request is in flight already.
     pub(super) fn insert(&mut self, asker: Asker) -> bool {
-        if self.recent.len() >= TRACKED_ANSWERS_MIN {
+        if self.recent.len() >= REMEMBERED_LONG_ANSWERS_MIN {
             self.older = std::mem::take(&mut self.recent);
         }
         !self.older.contains(&asker) && self.recent.insert(asker)
@@ -82,7 +82,7 @@ impl<M: Machine> Group<M> {
         match signal {
             RequestSignal::UnderWay(numbers) => self.requests.extend_timeouts(&numbers, cx.now),
             RequestSignal::Marker(number) => {
-                self.requests.on_answer_marker(number);
+                self.requests.mark_answer_lost_if_pending(number);
                 RequestSignal::MarkerArrived(number).send(from, cx);
             }
             RequestSignal::MarkerArrived(number) => self.long_answers.remove(Asker { node: from, number }),

@@ -33,7 +33,7 @@ pub(super) struct State<M: Machine> {
     is_advanced: bool,
 }
 
-const CLIENTS_ON_A_PAGE: usize = 256;
+const SESSIONS_PER_SNAPSHOT_PAGE: usize = 256;
 
 /// The content of one page of a snapshot. The first page is a head.
 #[derive(Deserialize, Serialize)]
@@ -161,7 +161,7 @@ impl<M: Machine> State<M> {
                 let mut clients = self.sessions.iter_from(from);
                 let some = clients
                     .by_ref()
-                    .take(CLIENTS_ON_A_PAGE)
+                    .take(SESSIONS_PER_SNAPSHOT_PAGE)
                     .map(|(client, session)| (*client, session.clone()));
                 let some = PageContent::Sessions(some.collect());
                 let after = clients

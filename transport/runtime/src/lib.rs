@@ -59,6 +59,6 @@ pub mod __private {
     /// The peers for which bulk data waits, or whose bulk lane is down, and for how long none has left.
     #[must_use]
     pub fn waiting_peers(peers: &crate::link::Peers) -> Vec<(seedbed_contract::NodeId, std::time::Duration)> {
-        peers.bulk_stalls()
+        peers.bulk_lane_stall_times()
     }
 }

@@ -27,7 +27,7 @@ use admission::Admission;
 use progress::{BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, Progress};
 
 /// The shortest time for [`Timer::Linger`]. A timer may fire a moment early, and must not be set again for no time at all.
-const LINGER_MIN: Duration = Duration::from_micros(10);
+const BATCH_LINGER_TIME_MIN: Duration = Duration::from_micros(10);
 /// The number of election timeouts after which a silent disk counts as hung. Now and then, a store takes long to tidy up.
 const DISK_HANG_ELECTION_TIMEOUTS: u64 = 10;
 const COMPARED_CHECKPOINTS_MAX: usize = 4;
@@ -187,7 +187,7 @@ impl<M: Machine> Group<M> {
             }
         }
         if next_batch < Time::MAX {
-            cx.set(Timer::Linger, next_batch.since(cx.now).max(LINGER_MIN));
+            cx.set(Timer::Linger, next_batch.since(cx.now).max(BATCH_LINGER_TIME_MIN));
         }
         for node in ready {
             self.send_entries(node, cx);

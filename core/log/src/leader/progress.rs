@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::snapshot_transfer::PageWindow;
 use crate::log::Log;
-use crate::messages::SHORT_BATCH_MAX;
+use crate::messages::SHORT_BATCH_BYTES_MAX;
 
 pub(super) const BATCH_ENTRIES_MAX: usize = 1024;
 /// The maximum number of bytes of entries in one message, unless a single entry is longer.
@@ -23,7 +23,7 @@ const CONGESTION_DELAY: Duration = Duration::from_secs(1);
 /// The time for which a congested follower gets short batches, which overtake the bulk lane. A single long entry still takes that lane.
 const CONGESTION_BACKOFF: Duration = Duration::from_secs(30);
 /// The longest entry that may take the control lane. A longer one takes the bulk lane in every protocol, even in a batch of its own.
-const CONTROL_LANE_ENTRY_MAX: usize = 10 << 10;
+const CONTROL_LANE_ENTRY_BYTES_MAX: usize = 10 << 10;
 /// A follower is catching up if it has acknowledged a long batch or asked for a long page within this time.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -119,7 +119,7 @@ impl Progress {
         let Some(flight) = self.bulk.filter(is_stuck) else { return };
         let is_news = self.congested_at.replace(now).is_none();
         // The batch may wait for half a minute, and all commits with it. So its entries are resent, if they can overtake it.
-        if is_news && log.bytes_between(flight.after, flight.after + 1) <= CONTROL_LANE_ENTRY_MAX {
+        if is_news && log.bytes_between(flight.after, flight.after + 1) <= CONTROL_LANE_ENTRY_BYTES_MAX {
             self.start_probing();
             self.next_index = flight.after + 1;
         }
@@ -136,7 +136,7 @@ impl Progress {
 
     /// The maximum number of bytes in the next batch, unless its first entry is longer.
     pub(super) const fn batch_bytes_max(&self) -> usize {
-        if self.congested_at.is_some() { SHORT_BATCH_MAX } else { BATCH_BYTES_MAX }
+        if self.congested_at.is_some() { SHORT_BATCH_BYTES_MAX } else { BATCH_BYTES_MAX }
     }
 
     /// Whether there is a next batch, and the window lets it be sent.
@@ -215,5 +215,5 @@ impl Progress {
 }
 
 fn is_bulk_batch<E: Serialize>(log: &Log<E>, after: u64, last: u64) -> bool {
-    log.bytes_between(after, last) > SHORT_BATCH_MAX
+    log.bytes_between(after, last) > SHORT_BATCH_BYTES_MAX
 }

@@ -11,9 +11,9 @@ use crate::{
 };
 
 /// The maximum number of entries that a learner may lack to be promoted to a voter.
-const PROMOTION_ENTRIES_MAX: u64 = 256;
+const PROMOTION_LAG_ENTRIES_MAX: u64 = 256;
 /// The maximum number of committed bytes that a learner may lack to be promoted. The next commit may have to wait for them.
-const PROMOTION_BYTES_MAX: usize = 256 << 10;
+const PROMOTION_LAG_BYTES_MAX: usize = 256 << 10;
 const PENDING_CHANGES_MAX: usize = 64;
 
 impl<M: Machine> Group<M> {
@@ -114,8 +114,9 @@ impl<M: Machine> Group<M> {
             let progress = leading.followers.get(node);
             progress.is_some_and(|progress| {
                 progress.counts
-                    && progress.match_index + PROMOTION_ENTRIES_MAX >= last
-                    && self.log.bytes_between(progress.match_index, self.commit_index) <= PROMOTION_BYTES_MAX
+                    && progress.match_index + PROMOTION_LAG_ENTRIES_MAX >= last
+                    && self.log.bytes_between(progress.match_index, self.commit_index)
+                        <= PROMOTION_LAG_BYTES_MAX
             })
         };
         let next = match members.joining.iter().find(has_caught_up) {

@@ -12,7 +12,7 @@ use seedbed_core_elections::raft::Position;
 use serde::Serialize;
 
 use crate::group::{Cx, Group};
-use crate::messages::{Message, SHORT_BATCH_MAX};
+use crate::messages::{Message, SHORT_BATCH_BYTES_MAX};
 
 /// No further page is sent to a follower while this many bytes are in flight to it.
 const WINDOW_BYTES: usize = 2 << 20;
@@ -51,7 +51,7 @@ impl PageWindow {
 
     /// Whether the pages in flight are long enough for a window. Short pages cost little, so one is sent for each `Fetch`.
     fn is_bulk(&self) -> bool {
-        self.bytes_in_flight() > SHORT_BATCH_MAX
+        self.bytes_in_flight() > SHORT_BATCH_BYTES_MAX
     }
 
     fn is_overdue(&self, now: Time) -> bool {

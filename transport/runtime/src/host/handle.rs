@@ -95,7 +95,7 @@ pub(super) enum DiskProgress {
 
 /// The overall timeout of a transfer command, in case the protocol never replies.
 const TRANSFER_TIMEOUT: Duration = Duration::from_hours(1);
-const PROBES_PER_TIMEOUT: u32 = 10;
+const STALL_PROBES_PER_TIMEOUT: u32 = 10;
 
 pub(super) struct CommandRequest<P: Protocol> {
     pub(super) command: P::Command,
@@ -259,7 +259,7 @@ impl<P: Protocol> Handle<P> {
     }
 
     /// Sends a transfer command to the node, and waits for the reply until the node stalls for `limit` or the overall timeout expires.
-    pub(crate) async fn send_transfer(
+    pub(crate) async fn send_command_until_stalled(
         &self,
         limit: Duration,
         command: P::Command,
@@ -277,7 +277,7 @@ impl<P: Protocol> Handle<P> {
         let mut before = None;
         loop {
             let probe = async {
-                tokio::time::sleep(limit / PROBES_PER_TIMEOUT).await;
+                tokio::time::sleep(limit / STALL_PROBES_PER_TIMEOUT).await;
                 let (reply, answer) = oneshot::channel();
                 self.requests.send(ClientRequest::Probe(reply)).await.ok()?;
                 answer.await.ok()
@@ -296,7 +296,7 @@ pub async fn command_transfer<P: Protocol>(
     handle: &Handle<P>,
     command: P::Command,
 ) -> Result<P::Reply, CommandError> {
-    handle.send_transfer(handle.timeout, command).await.map_err(DeliveryError::into_error)
+    handle.send_command_until_stalled(handle.timeout, command).await.map_err(DeliveryError::into_error)
 }
 
 /// Returns the disk activity of each I/O thread of a life: the log's, the pack writer's and the pack reader's.

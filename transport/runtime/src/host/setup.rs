@@ -112,14 +112,14 @@ fn start_boxed<P: Protocol>(
     match build_node(setup, policies, link, opened, watch, inbox, handle.life()) {
         Err(end) => drop(ended.send(Some(end))),
         Ok((node, log, closed)) => {
-            handle.set_abort_handle(spawn_life(Box::pin(node.run(log)), closed, ended))
+            handle.set_abort_handle(spawn_node_task(Box::pin(node.run(log)), closed, ended))
         }
     }
     handle
 }
 
 /// Spawns a life as a task, and publishes its exit reason on `ended`.
-fn spawn_life(
+fn spawn_node_task(
     life: Pin<Box<dyn Future<Output = ExitReason> + Send>>,
     closed: oneshot::Receiver<()>,
     ended: watch::Sender<Option<ExitReason>>,

@@ -10,7 +10,7 @@ use rustix::time::{ClockId, clock_gettime};
 const RESOLUTION: Duration = Duration::from_micros(500);
 
 thread_local! {
-    static LAST_READ: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
+    static LAST_CPU_TIME_READING: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
 }
 
 pub(super) struct Stopwatch {
@@ -25,9 +25,11 @@ fn cpu_time() -> Duration {
 impl Stopwatch {
     pub(super) fn start() -> Self {
         let began = Instant::now();
-        let reading =
-            LAST_READ.get().filter(|(at, _)| began - *at < RESOLUTION).unwrap_or_else(|| (began, cpu_time()));
-        LAST_READ.set(Some(reading));
+        let reading = LAST_CPU_TIME_READING
+            .get()
+            .filter(|(at, _)| began - *at < RESOLUTION)
+            .unwrap_or_else(|| (began, cpu_time()));
+        LAST_CPU_TIME_READING.set(Some(reading));
         Self { began, cpu_at_start: reading.1 }
     }
 

@@ -227,7 +227,7 @@ impl<P: Subject> ApiState<P> {
 pub async fn ask_transfer<P: Subject>(api: &ApiState<P>, command: P::Command) -> Result<P::Reply, Problem> {
     api.0
         .handle
-        .send_transfer(command_timeout(api), command)
+        .send_command_until_stalled(command_timeout(api), command)
         .await
         .map_err(|error| NodeError::from(error).into())
 }

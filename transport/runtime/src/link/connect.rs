@@ -307,7 +307,7 @@ async fn run_connection<S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Send +
     let NewConnection { session, peer, hello, leftover, precedence } = opened;
     let lane = peer.lane(hello.lane);
     // Two processes of one node would replace each other for ever. The second learns the reason in its membership exchange.
-    if peer.has_other_process(hello.instance).await {
+    if peer.probe_for_duplicate_process(hello.instance).await {
         return;
     }
     if precedence.is_none() && lane.has_preferred_connection() {

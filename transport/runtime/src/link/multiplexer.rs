@@ -21,7 +21,7 @@ const INBOX_MAX: usize = 2 * frame::FRAME_MAX;
 /// The bytes charged to a service's inbox for each queue entry, besides the entry's frames.
 const ENTRY_COST: usize = 128;
 /// Minimum bytes of consecutive frames that are passed on uncopied. Fewer are copied, so that they do not pin a much larger buffer.
-const ZERO_COPY_MIN: usize = 64 << 10;
+const ZERO_COPY_BYTES_MIN: usize = 64 << 10;
 
 /// Owns a link, and distributes its incoming frames to one link per service.
 pub struct Multiplexer {
@@ -128,7 +128,7 @@ fn first_frame_run(bytes: &[u8]) -> Result<(u16, u64, usize), frame::FrameError>
     let mut count = 1;
     while let Ok(next) = frame::open(&bytes[size..])
         && next.header.protocol == header.protocol
-        && size + next.size < ZERO_COPY_MIN
+        && size + next.size < ZERO_COPY_BYTES_MIN
     {
         (count, size) = (count + 1, size + next.size);
     }
@@ -148,7 +148,7 @@ fn dispatch_frames(frames: &Frames, inboxes: &[Inbox], counters: &Counters) -> R
             counters.add(Count::DroppedFull, count);
             continue;
         };
-        let bytes = if size < ZERO_COPY_MIN { Bytes::copy_from_slice(&bytes) } else { bytes };
+        let bytes = if size < ZERO_COPY_BYTES_MIN { Bytes::copy_from_slice(&bytes) } else { bytes };
         // The frames do not hold their bulk credit, because all services share the credits. The peer gets it back at once.
         let _ =
             inbox.queue.send((Incoming::Frames(Frames::new(frames.from, frames.lane, bytes)), Some(room)));

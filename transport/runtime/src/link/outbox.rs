@@ -14,9 +14,9 @@ use tokio::sync::Notify;
 use super::frame_head;
 
 /// Maximum size up to which consecutive frames of a service are merged into one queue entry, in bytes.
-const MERGED_FRAMES_MAX: usize = 64 << 10;
+const MERGED_FRAME_BYTES_MAX: usize = 64 << 10;
 /// Maximum capacity of the buffer that is kept for reuse, in bytes. Larger ones are freed.
-const SPARE_CAPACITY_MAX: usize = 2 << 20;
+const SPARE_BUFFER_CAPACITY_MAX: usize = 2 << 20;
 
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
@@ -60,7 +60,7 @@ impl Outbox {
     }
 
     /// The time since the outbox was last opened or closed.
-    pub(super) fn time_in_state(&self) -> Duration {
+    pub(super) fn time_since_open_or_close(&self) -> Duration {
         self.lock().changed_at.map_or(Duration::MAX, |moment| moment.elapsed())
     }
 
@@ -119,7 +119,7 @@ impl Queues {
     pub(super) fn take_frame_run(&mut self, index: usize, run: &mut Vec<u8>) -> bool {
         let Some(next) = self.queues[index].runs.pop_front() else { return false };
         let mut spare = mem::replace(run, next);
-        if (self.spare.capacity()..=SPARE_CAPACITY_MAX).contains(&spare.capacity()) {
+        if (self.spare.capacity()..=SPARE_BUFFER_CAPACITY_MAX).contains(&spare.capacity()) {
             spare.clear();
             self.spare = spare;
         }
@@ -143,7 +143,7 @@ impl Queues {
             // A run that has to wait must not keep a buffer of many times its size.
             let may_move = size == frames.len() && (queue.runs.is_empty() || frames.capacity() <= 2 * size);
             match queue.runs.back_mut() {
-                Some(last) if last.len() + size <= MERGED_FRAMES_MAX => {
+                Some(last) if last.len() + size <= MERGED_FRAME_BYTES_MAX => {
                     last.extend_from_slice(&frames[at..at + size])
                 }
                 _ if may_move => queue.runs.push_back(mem::replace(frames, mem::take(&mut self.spare))),

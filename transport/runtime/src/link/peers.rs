@@ -87,12 +87,12 @@ impl Peers {
 
     /// Lists the reachable peers whose bulk lane is down or accepts no data of some service, each with the duration of that stall. Any busy
     /// peer may be listed for a moment.
-    pub(crate) fn bulk_stalls(&self) -> Vec<(NodeId, Duration)> {
+    pub(crate) fn bulk_lane_stall_times(&self) -> Vec<(NodeId, Duration)> {
         let stalled = |peer: &Arc<Peer>| {
             let control = &peer.lane(Lane::Control).outbox;
             let bulk = &peer.lane(Lane::Bulk).outbox;
-            let time = if bulk.is_open() { bulk.longest_stall()? } else { bulk.time_in_state() };
-            control.is_open().then(|| (peer.node, time.min(control.time_in_state())))
+            let time = if bulk.is_open() { bulk.longest_stall()? } else { bulk.time_since_open_or_close() };
+            control.is_open().then(|| (peer.node, time.min(control.time_since_open_or_close())))
         };
         self.lock().values().filter_map(stalled).collect()
     }

@@ -95,7 +95,7 @@ impl Peer {
 
     /// Probes whether a process of this peer other than `newcomer` is connected and still runs. The connection alone does not prove that,
     /// because it outlasts a power failure by some seconds.
-    pub(super) async fn has_other_process(&self, newcomer: Option<u64>) -> bool {
+    pub(super) async fn probe_for_duplicate_process(&self, newcomer: Option<u64>) -> bool {
         let mut instances = self.signals.instance.subscribe();
         let connected = *instances.borrow_and_update();
         if connected.is_none() || connected == newcomer {
@@ -165,7 +165,7 @@ impl Peers {
     /// Probes whether `instance` is a second running process of `node`, and if so notifies all peers, including the first process.
     pub(crate) async fn detect_duplicate(&self, node: NodeId, instance: u64, address: &str) -> bool {
         let Some(peer) = self.find(node) else { return false };
-        let is_duplicate = peer.has_other_process(Some(instance)).await;
+        let is_duplicate = peer.probe_for_duplicate_process(Some(instance)).await;
         if is_duplicate && address.len() <= ADDRESS_MAX {
             self.record_duplicate(node, address.into());
             for peer in self.nodes().into_iter().filter_map(|node| self.find(node)) {

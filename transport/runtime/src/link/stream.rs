@@ -114,9 +114,9 @@ pub struct Config {
 /// Maximum number of queued inputs without flow control, such as reachability changes. Beyond it, the connections' readers wait.
 const INBOX_PERMITS: usize = 64;
 /// The service number of a protocol that does not share its link.
-const SOLE_SERVICE: u16 = 0;
+const UNSHARED_LINK_SERVICE_NUMBER: u16 = 0;
 /// Maximum number of consecutive inputs from control lanes before a waiting bulk frame gets its turn.
-const CONTROL_STREAK_MAX: u32 = 16;
+const CONSECUTIVE_CONTROL_INPUTS_MAX: u32 = 16;
 
 /// A link over byte streams.
 pub struct StreamLink {
@@ -282,7 +282,7 @@ impl Link for StreamLink {
             return self.send(to, lane, write);
         }
         let is_full = |service| is_over_limit && outbox.queued_bytes_of(service) >= limit;
-        if is_full(SOLE_SERVICE) {
+        if is_full(UNSHARED_LINK_SERVICE_NUMBER) {
             return self.refuse_send(Count::DroppedFull, SendError::Full);
         }
         let start = buffer.len();
@@ -314,7 +314,7 @@ impl Link for StreamLink {
     }
 
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Option<Incoming>> {
-        if self.control_streak >= CONTROL_STREAK_MAX {
+        if self.control_streak >= CONSECUTIVE_CONTROL_INPUTS_MAX {
             self.control_streak = 0;
             if let Ok(frames) = self.bulk.try_recv() {
                 return Poll::Ready(Some(frames));

@@ -84,7 +84,7 @@ impl WindowAccount {
 
     /// Takes the released amount to grant it back to the peer, once it has reached an eighth of the window.
     pub(super) fn take_grant(&self) -> Option<u32> {
-        if self.released.load(Acquire) < self.grant_min() {
+        if self.released.load(Acquire) < self.window_update_threshold() {
             return None;
         }
         let released = self.released.swap(0, AcqRel);
@@ -92,7 +92,7 @@ impl WindowAccount {
         Some(released as u32)
     }
 
-    fn grant_min(&self) -> usize {
+    fn window_update_threshold(&self) -> usize {
         self.window.div_ceil(8)
     }
 }
@@ -113,7 +113,7 @@ impl WindowGuard {
 impl Drop for WindowGuard {
     fn drop(&mut self) {
         let account = &self.account;
-        if account.released.fetch_add(self.cost, AcqRel) + self.cost >= account.grant_min() {
+        if account.released.fetch_add(self.cost, AcqRel) + self.cost >= account.window_update_threshold() {
             account.peer.lane(account.lane).outbox.wake_writer.notify_one();
         }
     }

@@ -18,7 +18,7 @@ pub(super) fn io_failure(path: &Path) -> impl FnOnce(io::Error) -> StoreError {
 }
 
 /// Like [`io_failure`], but converts a lack of space or quota into `StoreError::Full`.
-pub(super) fn full_or_failure(path: &Path) -> impl FnOnce(io::Error) -> StoreError {
+pub(super) fn full_or_io_failure(path: &Path) -> impl FnOnce(io::Error) -> StoreError {
     move |error| match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => StoreError::Full,
         _ => StoreError::Failed { path: path.to_owned(), error },
@@ -42,7 +42,7 @@ pub(super) fn ensure_folder(path: &Path) -> Result<(), StoreError> {
     match fs::create_dir(path) {
         Ok(()) => sync_folder(parent(path)),
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
-        Err(error) => Err(full_or_failure(path)(error)),
+        Err(error) => Err(full_or_io_failure(path)(error)),
     }
 }
 
@@ -55,7 +55,7 @@ pub(super) fn write_atomically(temporary: &Path, path: &Path, content: &[u8]) ->
     if let Err(error) = written {
         // If this fails, the file is removed when the store is next opened.
         let _ = fs::remove_file(temporary);
-        return Err(full_or_failure(temporary)(error));
+        return Err(full_or_io_failure(temporary)(error));
     }
     rename_durably(temporary, path)
 }
@@ -64,7 +64,7 @@ pub(super) fn write_atomically(temporary: &Path, path: &Path, content: &[u8]) ->
 pub(super) fn rename_durably(temporary: &Path, path: &Path) -> Result<(), StoreError> {
     // The sync of the file has returned.
     note_progress();
-    fs::rename(temporary, path).map_err(full_or_failure(path))?;
+    fs::rename(temporary, path).map_err(full_or_io_failure(path))?;
     sync_folder(parent(path))
 }
 

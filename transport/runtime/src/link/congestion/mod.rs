@@ -27,7 +27,7 @@ const TARGET_DELAY: f64 = 0.020;
 /// The approximate time between two marks (requests for an acknowledgement) on a busy connection.
 const MARK_INTERVAL: f64 = 0.005;
 /// How long a delay must last to count as a queue. A shorter one is jitter, or a thread that woke late.
-const MIN_FILTER_SPAN: f64 = 0.100;
+const JITTER_FILTER_SPAN: f64 = 0.100;
 /// Maximum sending time that the pacer may catch up on in one burst.
 const BURST_TIME_MAX: f64 = 0.010;
 /// The interval between pauses that drain the queue. A pause begins whenever the clock of either end passes a multiple of it. So all
@@ -44,13 +44,13 @@ const INITIAL_RATE: f64 = 125_000.0;
 const INITIAL_WINDOW_MAX: f64 = 10.0 * SEGMENT_SIZE;
 /// The window's growth factors per round trip. A busy round trip selects the next factor, or the previous one if it saw queueing.
 const WINDOW_GAINS: [f64; 7] = [1.0, 1.0, 1.0, 1.25, 1.5, 2.0, 3.0];
-/// The window size from which the window may double in a round trip. Smaller ones may only on paths of at least [`DOUBLING_RTT_MIN`].
-const DOUBLING_WINDOW_MIN: f64 = (128 << 10) as f64;
-const DOUBLING_RTT_MIN: f64 = 0.100;
+/// The window size from which the window may double in a round trip. Smaller ones may only on paths of at least [`RTT_FOR_DOUBLING_MIN`].
+const WINDOW_BYTES_FOR_DOUBLING_MIN: f64 = (128 << 10) as f64;
+const RTT_FOR_DOUBLING_MIN: f64 = 0.100;
 /// The smallest change of the base delay that counts. A smaller one may be a measurement error.
-const DELAY_SHIFT_MIN: f64 = 0.030;
+const BASE_DELAY_SHIFT_MIN: f64 = 0.030;
 /// Maximum delay that the queues of other traffic add to the target.
-const CROSS_DELAY_MAX: f64 = 0.200;
+const CROSS_TRAFFIC_DELAY_MAX: f64 = 0.200;
 /// The minimum pacing rate, in windows per round trip.
 const PACING_GAIN: f64 = 1.25;
 /// The factor of the term `sqrt(window)` in each window update. The term favours small windows, so connections tend to equal shares.
@@ -85,7 +85,7 @@ pub(super) struct Controller {
     acked_at: f64,
     /// An estimate of the bytes sent during the last [`TARGET_DELAY`], as of the last mark.
     recently_sent: f64,
-    /// The candidates for the minimum delay over the last [`MIN_FILTER_SPAN`], in ascending order of delay.
+    /// The candidates for the minimum delay over the last [`JITTER_FILTER_SPAN`], in ascending order of delay.
     samples: VecDeque<DelaySample>,
     queue_delay: f64,
     /// The queueing delay of the last mark alone. That is enough evidence to stop growing the window, but not to shrink it.
@@ -280,7 +280,8 @@ impl Controller {
         self.period.round_trip_min = self.period.round_trip_min.min(round_trip);
         self.period.used_max = self.period.used_max.max(mark.used);
 
-        self.samples.retain(|sample| sample.delay < delay && sample.sent_at > mark.sent_at - MIN_FILTER_SPAN);
+        self.samples
+            .retain(|sample| sample.delay < delay && sample.sent_at > mark.sent_at - JITTER_FILTER_SPAN);
         self.samples.push_back(DelaySample { sent_at: mark.sent_at, delay });
         self.last_queue_delay = (delay - self.base_delay()).min(round_trip);
         self.queue_delay = (self.samples[0].delay - self.base_delay()).clamp(0.0, round_trip);
@@ -298,8 +299,9 @@ impl Controller {
         let pairs = self.history.iter().zip(&self.history[1..]).filter(|(a, b)| a.was_busy && b.was_busy);
         let mut shifts: Vec<f64> = pairs.map(|(a, b)| (a.delay_min - b.delay_min).abs()).collect();
         shifts.sort_by(|a, b| b.total_cmp(a));
-        self.cross_traffic_delay =
-            shifts.get(1).map_or(0.0, |shift| (3.0 * (shift - DELAY_SHIFT_MIN)).clamp(0.0, CROSS_DELAY_MAX));
+        self.cross_traffic_delay = shifts
+            .get(1)
+            .map_or(0.0, |shift| (3.0 * (shift - BASE_DELAY_SHIFT_MIN)).clamp(0.0, CROSS_TRAFFIC_DELAY_MAX));
         // A period ends just after a pause, so that the older measurement is forgotten as early as possible.
         self.period =
             PeriodStats::ending_at(now - (now - DRAIN_PAUSE_MAX).rem_euclid(DRAIN_PERIOD) + DRAIN_PERIOD);
@@ -347,8 +349,8 @@ impl Controller {
     /// The maximum growth of the window in a round trip, as a fraction of its size. A token bucket lets its first bytes pass at any speed,
     /// and all that they add to the window ends up in its queue. So a small window on a short path grows slowly.
     fn growth_max(&self) -> f64 {
-        let by_window = (self.window / DOUBLING_WINDOW_MIN).clamp(0.1, 1.0);
-        by_window.max(self.min_rtt() / DOUBLING_RTT_MIN).min(2.0)
+        let by_window = (self.window / WINDOW_BYTES_FOR_DOUBLING_MIN).clamp(0.1, 1.0);
+        by_window.max(self.min_rtt() / RTT_FOR_DOUBLING_MIN).min(2.0)
     }
 
     /// The queueing delay to aim at. It is higher on long paths and those with the queues of other traffic, whose delay varies more.

@@ -32,7 +32,7 @@ use reader::Reader;
 use writer::Writer;
 
 /// Maximum size of a piece, the unit in which long frames are read and written. With its fragment header, it fills seven TLS records.
-const PIECE_MAX: usize = (112 << 10) - 128;
+const PIECE_BYTES_MAX: usize = (112 << 10) - 128;
 
 struct Connection<'a> {
     shared: &'a LinkState,

@@ -11,7 +11,7 @@ use seedbed_contract::Lane;
 use seedbed_contract::frame::{HEADER_SIZE, KIND_LINK_MIN};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-use super::{Connection, PIECE_MAX, clock_seconds, lock};
+use super::{Connection, PIECE_BYTES_MAX, clock_seconds, lock};
 use crate::link::control::{
     self, ACK, Ack, CREDIT, FRAGMENT, Fragment, GRANT, Grant, LINK_FRAME_MAX, MARK, PING, REFUSE, SIGNAL,
     SUMMARY,
@@ -75,7 +75,7 @@ impl<'a> Reader<'a> {
             }
             self.record_progress(read);
             since_yield += read;
-            if since_yield >= PIECE_MAX {
+            if since_yield >= PIECE_BYTES_MAX {
                 since_yield = 0;
                 // Yielding lets the writer, which is a part of this task, send the acknowledgement for which the peer waits.
                 if connection.should_yield() || lock(&connection.flow).ack.is_some() {
@@ -100,7 +100,8 @@ impl<'a> Reader<'a> {
             && let Some(frame) = self.partial_frames.get_mut(&expected.service)
         {
             debug_assert!(self.buffer.is_empty() && expected.length > 0);
-            let read = stream.read_buf(&mut (&mut frame.bytes).limit(expected.length.min(PIECE_MAX))).await?;
+            let read =
+                stream.read_buf(&mut (&mut frame.bytes).limit(expected.length.min(PIECE_BYTES_MAX))).await?;
             expected.length -= read;
             return Ok(read);
         }
@@ -261,10 +262,10 @@ impl<'a> Reader<'a> {
     fn has_room(&self, account: &WindowAccount) -> bool {
         let old_accounts =
             self.old_accounts.iter().filter_map(Weak::upgrade).filter(|old| old.unit == account.unit);
-        account.unreleased() + old_accounts.map(|old| old.unreleased()).sum::<usize>() < self.own_window()
+        account.unreleased() + old_accounts.map(|old| old.unreleased()).sum::<usize>() < self.receive_window()
     }
 
-    fn own_window(&self) -> usize {
+    fn receive_window(&self) -> usize {
         let limits = &self.connection.shared.config.limits;
         if self.connection.uses_credits() {
             limits.bulk_credits as usize
@@ -293,7 +294,7 @@ impl<'a> Reader<'a> {
         if units.len() > shared.peers.services().len() + UNKNOWN_SERVICES_MAX {
             return Err(DisconnectReason::Overdrawn);
         }
-        let account = Arc::new(WindowAccount::new(Arc::clone(peer), lane, unit, self.own_window()));
+        let account = Arc::new(WindowAccount::new(Arc::clone(peer), lane, unit, self.receive_window()));
         all.push(Arc::downgrade(&account));
         flow.accounts.push(Arc::clone(&account));
         Ok(Some(account))

@@ -10,7 +10,7 @@ use seedbed_contract::Lane;
 use seedbed_contract::frame::KIND_LINK_MIN;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 
-use super::{Connection, FlowState, PIECE_MAX, clock_seconds, lock};
+use super::{Connection, FlowState, PIECE_BYTES_MAX, clock_seconds, lock};
 use crate::link::congestion::CanSend;
 use crate::link::control::{self, ACK, CREDIT, FRAGMENT, Fragment, GRANT, Grant, MARK, PING, SUMMARY};
 use crate::link::stream::ShutdownStage;
@@ -20,9 +20,9 @@ use crate::link::{Count, DisconnectReason, frame_head};
 /// Maximum size up to which pieces are copied into one batch, in bytes. A piece that does not fit is written without copying.
 const BATCH_BYTES_MAX: usize = 16 << 10;
 /// The bytes of whole frames per service and round trip that bypass congestion control, for heartbeats, votes and the like.
-const EXPRESS_BYTES_MAX: usize = 1 << 10;
+const EXPRESS_BYTES_PER_RTT_MAX: usize = 1 << 10;
 /// Maximum capacity that a service's frame buffer keeps while there is nothing to write, in bytes.
-const IDLE_CAPACITY_MAX: usize = 64 << 10;
+const IDLE_BUFFER_CAPACITY_MAX: usize = 64 << 10;
 
 pub(super) struct Writer<'a> {
     connection: &'a Connection<'a>,
@@ -104,7 +104,7 @@ impl<'a> Writer<'a> {
                 return Ok(());
             }
             for service in &mut self.services {
-                if service.offset == service.run.len() && service.run.capacity() > IDLE_CAPACITY_MAX {
+                if service.offset == service.run.len() && service.run.capacity() > IDLE_BUFFER_CAPACITY_MAX {
                     service.run = Vec::new();
                     service.offset = 0;
                 }
@@ -197,7 +197,9 @@ impl<'a> Writer<'a> {
             let length = match connection.peer_window {
                 Some(window) if may_send => service.take_frames_or_fragment(flow, window, &mut self.batch),
                 Some(window) => service.take_express_frames(flow, window),
-                None if connection.uses_credits() => service.take_on_credit(flow, connection.peer_credits),
+                None if connection.uses_credits() => {
+                    service.take_frame_on_credit(flow, connection.peer_credits)
+                }
                 None => service.run.len() - service.offset,
             };
             if length > 0 {
@@ -235,7 +237,7 @@ impl<'a> Writer<'a> {
 impl ServiceCursor {
     /// Takes whole frames if they fit into a piece, or else a fragment, whose header it appends to `out`.
     fn take_frames_or_fragment(&mut self, flow: &mut FlowState, window: usize, out: &mut Vec<u8>) -> usize {
-        let limit = flow.congestion.piece_size().min(PIECE_MAX);
+        let limit = flow.congestion.piece_size().min(PIECE_BYTES_MAX);
         if self.missing == 0 {
             let spent = flow.window_spent_mut(FlowUnit::BytesOf(self.number));
             let length = self.take_whole_frames(limit, spent, window);
@@ -261,7 +263,7 @@ impl ServiceCursor {
             self.express_spent = 0;
         }
         let length = self.take_whole_frames(
-            EXPRESS_BYTES_MAX - self.express_spent,
+            EXPRESS_BYTES_PER_RTT_MAX - self.express_spent,
             flow.window_spent_mut(FlowUnit::BytesOf(self.number)),
             window,
         );
@@ -284,7 +286,7 @@ impl ServiceCursor {
         length
     }
 
-    fn take_on_credit(&self, flow: &mut FlowState, credits: usize) -> usize {
+    fn take_frame_on_credit(&self, flow: &mut FlowState, credits: usize) -> usize {
         let spent = flow.window_spent_mut(FlowUnit::Frames);
         if *spent >= credits {
             return 0;

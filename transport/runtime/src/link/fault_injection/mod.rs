@@ -140,14 +140,14 @@ impl<L: Link, S: FaultPolicy> FaultyLink<L, S> {
     fn pop_due(&mut self, now: Instant) -> Option<Incoming> {
         while let Some(incoming) = self.delayed.pop_due(now) {
             match &incoming {
-                Incoming::Frames(frames) if !self.may_arrive(frames.from) => {}
+                Incoming::Frames(frames) if !self.accepts_traffic_from(frames.from) => {}
                 _ => return Some(incoming),
             }
         }
         None
     }
 
-    fn may_arrive(&mut self, from: NodeId) -> bool {
+    fn accepts_traffic_from(&mut self, from: NodeId) -> bool {
         !self.cuts.is_cut(from, Way::From) && self.policy.passes(from)
     }
 

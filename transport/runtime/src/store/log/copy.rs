@@ -41,18 +41,18 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), StoreError> {
 }
 
 fn copy_once(from: &Path, to: &Path) -> Result<(), StoreError> {
-    fs::create_dir(to).map_err(files::full_or_failure(to))?;
+    fs::create_dir(to).map_err(files::full_or_io_failure(to))?;
     let manifest = Manifest::load(from)?.ok_or_else(|| no_store_error(from))?;
     let (old, new) = (segments_dir(from), segments_dir(to));
-    fs::create_dir(&new).map_err(files::full_or_failure(&new))?;
+    fs::create_dir(&new).map_err(files::full_or_io_failure(&new))?;
     for number in manifest.first..=manifest.last {
         copy_segment(&segment::path(&old, number), &segment::path(&new, number))?;
     }
     for blob in blobs::list_files(from)? {
         let Ok(name) = blob.strip_prefix(from) else { continue };
         let path = to.join(name);
-        fs::create_dir_all(files::parent(&path)).map_err(files::full_or_failure(&path))?;
-        fs::copy(&blob, &path).map_err(files::full_or_failure(&path))?;
+        fs::create_dir_all(files::parent(&path)).map_err(files::full_or_io_failure(&path))?;
+        fs::copy(&blob, &path).map_err(files::full_or_io_failure(&path))?;
     }
     manifest.save(to)
 }
@@ -60,17 +60,17 @@ fn copy_once(from: &Path, to: &Path) -> Result<(), StoreError> {
 fn copy_segment(from: &Path, to: &Path) -> Result<(), StoreError> {
     let old = File::open(from).map_err(io_failure(from))?;
     let length = old.metadata().map_err(io_failure(from))?.len();
-    let new = File::create_new(to).map_err(files::full_or_failure(to))?;
-    new.set_len(length).map_err(files::full_or_failure(to))?;
+    let new = File::create_new(to).map_err(files::full_or_io_failure(to))?;
+    new.set_len(length).map_err(files::full_or_io_failure(to))?;
     let mut piece = [0; READ_SIZE as usize];
     for start in (0..length.div_ceil(READ_SIZE)).rev().map(|nth| nth * READ_SIZE) {
         let piece = &mut piece[..READ_SIZE.min(length - start) as usize];
         old.read_exact_at(piece, start).map_err(io_failure(from))?;
         if piece.iter().any(|byte| *byte != 0) {
-            new.write_all_at(piece, start).map_err(files::full_or_failure(to))?;
+            new.write_all_at(piece, start).map_err(files::full_or_io_failure(to))?;
         }
     }
     // A rescue reports this time as the age of the data. The copy is sound without it.
     let _ = old.metadata().and_then(|metadata| new.set_modified(metadata.modified()?));
-    new.sync_all().map_err(files::full_or_failure(to))
+    new.sync_all().map_err(files::full_or_io_failure(to))
 }

@@ -71,7 +71,7 @@ impl Image {
         let root = Path::new("");
         let folder = segments_dir(root);
         let manifest = Manifest::decode(&self.take_file(&manifest::path(root))?, manifest::path(root))?;
-        let recovered = recover::recover_with(&folder, &manifest, &mut |number| {
+        let recovered = recover::recover_with_reader(&folder, &manifest, &mut |number| {
             let path = segment::path(&folder, number);
             let bytes = self.take_file(&path)?;
             Ok((segment::check_header(&path, &bytes, bytes.len() as u64, manifest.id, number)?, bytes))

@@ -47,7 +47,7 @@ impl Manifest {
     pub(super) fn load(dir: &Path) -> Result<Option<Self>, StoreError> {
         let path = path(dir);
         match fs::metadata(&path) {
-            Ok(found) if found.len() > LENGTH_MAX => return Err(damaged(&path, checksum_message())),
+            Ok(found) if found.len() > LENGTH_MAX => return Err(damaged(&path, checksum_mismatch_message())),
             Ok(_) => {}
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(io_failure(&path)(error)),
@@ -66,7 +66,7 @@ impl Manifest {
         // Encoding the manifest again must give the same bytes, which also verifies the checksum.
         match manifest.filter(|manifest| manifest.to_text().as_bytes() == bytes) {
             Some(manifest) => Ok(manifest),
-            None => Err(damaged(&path, checksum_message())),
+            None => Err(damaged(&path, checksum_mismatch_message())),
         }
     }
 
@@ -103,8 +103,8 @@ pub(super) fn path(dir: &Path) -> PathBuf {
     dir.join("store")
 }
 
-fn checksum_message() -> String {
-    format!("its checksum does not match. {}", super::ADVICE)
+fn checksum_mismatch_message() -> String {
+    format!("its checksum does not match. {}", super::DATA_LOSS_ADVICE)
 }
 
 #[cfg(test)]

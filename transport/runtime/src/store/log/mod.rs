@@ -47,12 +47,12 @@ use self::manifest::{Manifest, StoreId};
 pub use self::salvage::Salvaged;
 pub use self::stopped::StoppedStore;
 use self::writer::Writer;
-use super::files::{self, damaged, full_or_failure, io_failure};
+use super::files::{self, damaged, full_or_io_failure, io_failure};
 use super::pack::Pack;
 use super::{OpenedStore, RecordSizes, Store, StoreError, record_size};
 
 /// The advice in error messages about a store that has lost data.
-const ADVICE: &str = "If other nodes have the data, move away this node's folder `data`, or in a cloud only \
+const DATA_LOSS_ADVICE: &str = "If other nodes have the data, move away this node's folder `data`, or in a cloud only \
     `data/services/NAME` and `NAME.created` beside it. At its next start, the node then recovers from the others. Never copy an \
     old folder back. See \"A node has lost data\" in docs/cloud/troubleshooting.md";
 
@@ -133,7 +133,7 @@ impl Log {
     pub fn open(dir: &Path, options: Options) -> Result<OpenedStore<Self>, StoreError> {
         let options = options.clamp_lengths();
         if options.create && !dir.exists() {
-            fs::create_dir_all(dir).map_err(full_or_failure(dir))?;
+            fs::create_dir_all(dir).map_err(full_or_io_failure(dir))?;
             files::sync_folder(files::parent(dir))?;
         }
         let lock = lock_store(dir)?;
@@ -409,7 +409,7 @@ impl Store for Log {
     fn sync(&mut self) -> Result<(), StoreError> {
         self.run_unless_broken(|log| {
             let synced = log.writer.sync();
-            if log.writer.take_rolled_back() {
+            if log.writer.take_rollback_flag() {
                 log.live.clone_from(&log.durable);
                 log.prefix.roll_back();
                 return Err(StoreError::Full);
@@ -463,7 +463,7 @@ fn create_manifest(dir: &Path, options: &Options) -> Result<Manifest, StoreError
     if has_segments || !blobs::list_files(dir)?.is_empty() {
         return Err(damaged(
             &manifest::path(dir),
-            format!("it is missing, but the folder contains data. {ADVICE}"),
+            format!("it is missing, but the folder contains data. {DATA_LOSS_ADVICE}"),
         ));
     }
     if !options.create {

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use seedbed_contract::Tag;
 
-use super::ADVICE;
+use super::DATA_LOSS_ADVICE;
 use super::entry::{self, ALIGNMENT, Entry, EntryKind};
 use super::manifest::Manifest;
 use super::segment::{self, ENTRIES_OFFSET, SegmentHeader};
@@ -42,13 +42,13 @@ pub(super) struct LastSegment {
 
 /// Reads and replays all segments that the manifest lists.
 pub(super) fn recover(folder: &Path, manifest: &Manifest) -> Result<RecoveredLog, StoreError> {
-    recover_with(folder, manifest, &mut |number| segment::read(folder, manifest.id, number))
+    recover_with_reader(folder, manifest, &mut |number| segment::read(folder, manifest.id, number))
 }
 
 type SegmentResult = Result<(SegmentHeader, Vec<u8>), StoreError>;
 
 /// Like [`recover`], with a function `read` that provides each segment by its number.
-pub(super) fn recover_with(
+pub(super) fn recover_with_reader(
     folder: &Path,
     manifest: &Manifest,
     read: &mut dyn FnMut(u64) -> SegmentResult,
@@ -65,7 +65,8 @@ pub(super) fn recover_with(
         }
         let end = recovered.replay_segment(&path, &header, &bytes)?;
         if number == manifest.last {
-            let stale_offsets = stale_entries(&path, &bytes, end, header.salt(), recovered.next_sequence)?;
+            let stale_offsets =
+                stale_entry_offsets(&path, &bytes, end, header.salt(), recovered.next_sequence)?;
             let unsynced = unsynced_entries(&bytes, end, header.salt(), manifest.synced);
             recovered.last = Some(LastSegment { header, end: end as u64, stale_offsets, unsynced });
         }
@@ -119,7 +120,7 @@ fn unsynced_entries(bytes: &[u8], end: usize, salt: u64, synced: u64) -> (u64, V
 }
 
 /// Returns the offsets of intact entries beyond the log's end, except sync marks. Fails if any shows that entry `next` was durable.
-fn stale_entries(
+fn stale_entry_offsets(
     path: &Path,
     bytes: &[u8],
     end: usize,
@@ -140,7 +141,7 @@ fn stale_entries(
 }
 
 fn lost_entry_error(path: &Path, sequence: u64) -> StoreError {
-    damaged(path, format!("entry {sequence} was durable, but cannot be read. {ADVICE}"))
+    damaged(path, format!("entry {sequence} was durable, but cannot be read. {DATA_LOSS_ADVICE}"))
 }
 
 /// The live records that result from replaying entries, in the order in which they were written.

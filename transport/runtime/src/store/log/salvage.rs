@@ -8,7 +8,7 @@ use seedbed_contract::Tag;
 
 use super::entry::{Entry, EntryKind};
 use super::manifest::{self, Manifest};
-use super::recover::{RecoveredLog, recover_with};
+use super::recover::{RecoveredLog, recover_with_reader};
 use super::segment::{self, ENTRIES_OFFSET, LENGTH_MAX, SegmentHeader};
 use super::segments_dir;
 use crate::store::StoreError;
@@ -78,7 +78,7 @@ pub(super) fn salvage(dir: &Path) -> Salvaged {
 fn read_whole_log(dir: &Path) -> Result<Salvaged, StoreError> {
     let manifest = Manifest::load(dir)?.ok_or_else(|| damaged(&manifest::path(dir), "it is missing"))?;
     let folder = segments_dir(dir);
-    let recovered = recover_with(&folder, &manifest, &mut |number| {
+    let recovered = recover_with_reader(&folder, &manifest, &mut |number| {
         PaddedSegment::read(&folder, &manifest, number).map(|padded| (padded.header, padded.bytes))
     })?;
     let mut has_end_mark = true;

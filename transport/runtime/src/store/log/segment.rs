@@ -11,12 +11,12 @@ use std::io::{ErrorKind, Read, Write};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use super::ADVICE;
+use super::DATA_LOSS_ADVICE;
 use super::entry::{u32_at, u64_at};
 use super::manifest::StoreId;
 use crate::store::StoreError;
 use crate::store::activity::note_progress;
-use crate::store::files::{self, damaged, full_or_failure, io_failure};
+use crate::store::files::{self, damaged, full_or_io_failure, io_failure};
 
 /// The offset of a segment's first entry. The header has a page of its own, which is never written again.
 pub(super) const ENTRIES_OFFSET: u64 = 4096;
@@ -29,7 +29,7 @@ pub(super) const LENGTH_MAX: u64 = 2 << 30;
 #[cfg(test)]
 thread_local! {
     /// Whether the next sync fails for lack of space, as it may on a thinly provisioned or copy-on-write disk.
-    pub(super) static IS_NEXT_SYNC_FULL: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
+    pub(super) static NEXT_SYNC_FAILS_WITH_FULL_DISK: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
 
 /// A segment file that is open for writing.
@@ -75,17 +75,17 @@ impl Segment {
 
     /// Overwrites the bytes at offset `at`. A thinly provisioned or copy-on-write disk may have no room for that.
     pub(super) fn write(&self, bytes: &[u8], at: u64) -> Result<(), StoreError> {
-        self.file.write_all_at(bytes, at).map_err(full_or_failure(&self.path))?;
+        self.file.write_all_at(bytes, at).map_err(full_or_io_failure(&self.path))?;
         note_progress();
         Ok(())
     }
 
     pub(super) fn sync(&self) -> Result<(), StoreError> {
         #[cfg(test)]
-        if IS_NEXT_SYNC_FULL.take() {
+        if NEXT_SYNC_FAILS_WITH_FULL_DISK.take() {
             return Err(StoreError::Full);
         }
-        self.file.sync_data().map_err(full_or_failure(&self.path))?;
+        self.file.sync_data().map_err(full_or_io_failure(&self.path))?;
         note_progress();
         Ok(())
     }
@@ -139,7 +139,7 @@ pub(super) fn parse_number(path: &Path) -> Option<u64> {
 pub(super) fn read(folder: &Path, id: StoreId, number: u64) -> Result<(SegmentHeader, Vec<u8>), StoreError> {
     let path = path(folder, number);
     let mut file = File::open(&path).map_err(|error| match error.kind() {
-        ErrorKind::NotFound => damaged(&path, format!("it is missing. {ADVICE}")),
+        ErrorKind::NotFound => damaged(&path, format!("it is missing. {DATA_LOSS_ADVICE}")),
         _ => io_failure(&path)(error),
     })?;
     let mut bytes = Vec::new();
@@ -167,13 +167,13 @@ pub(super) fn check_header(
     let header =
         SegmentHeader::decode(bytes).filter(|header| (ENTRIES_OFFSET..=LENGTH_MAX).contains(&header.length));
     let Some(header) = header else {
-        return Err(damaged(path, format!("its header is damaged. {ADVICE}")));
+        return Err(damaged(path, format!("its header is damaged. {DATA_LOSS_ADVICE}")));
     };
     if header.id != id || header.number != number {
-        return Err(damaged(path, format!("it belongs to another store. {ADVICE}")));
+        return Err(damaged(path, format!("it belongs to another store. {DATA_LOSS_ADVICE}")));
     }
     if length != header.length {
-        let what = format!("it has {length} bytes instead of {}. {ADVICE}", header.length);
+        let what = format!("it has {length} bytes instead of {}. {DATA_LOSS_ADVICE}", header.length);
         return Err(damaged(path, what));
     }
     Ok(header)
@@ -195,7 +195,7 @@ fn create_zeroed(path: &Path, header: &SegmentHeader) -> Result<File, StoreError
         file.sync_all()?;
         Ok(file)
     };
-    write().map_err(full_or_failure(path))
+    write().map_err(full_or_io_failure(path))
 }
 
 /// Turns the spare file into a segment by renaming it and writing a new header. Its old entries have another salt.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::salvage::{Salvaged, salvage};
-use super::{ADVICE, segments_dir};
+use super::{DATA_LOSS_ADVICE, segments_dir};
 use crate::store::StoreError;
 use crate::store::files::{self, damaged, io_failure};
 
@@ -59,7 +59,7 @@ impl StoppedStore {
     #[must_use]
     pub fn read(&self) -> Salvaged {
         let mut salvaged = salvage(&self.dir);
-        salvaged.damage = salvaged.damage.map(without_advice);
+        salvaged.damage = salvaged.damage.map(without_data_loss_advice);
         salvaged
     }
 
@@ -72,10 +72,10 @@ impl StoppedStore {
 }
 
 /// Removes from an error the advice to move the folder away. That suits a running cluster, but this folder may be the last copy.
-fn without_advice(error: StoreError) -> StoreError {
+fn without_data_loss_advice(error: StoreError) -> StoreError {
     match error {
         StoreError::Damaged { path, what } => {
-            damaged(&path, what.trim_end_matches(ADVICE).trim_end_matches(". "))
+            damaged(&path, what.trim_end_matches(DATA_LOSS_ADVICE).trim_end_matches(". "))
         }
         other => other,
     }

@@ -259,7 +259,7 @@ fn a_sync_without_room_takes_back_what_it_was_for() {
         let mut store = open(&dir).store;
         let mut append = |record: &[u8]| store.append(Tag(0), record).and_then(|()| store.sync());
         append(b"first").unwrap();
-        segment::IS_NEXT_SYNC_FULL.set(true);
+        segment::NEXT_SYNC_FAILS_WITH_FULL_DISK.set(true);
         assert!(matches!(append(b"a longer one that has no room"), Err(StoreError::Full)));
         append(&vec![7; length]).unwrap();
         drop(store);

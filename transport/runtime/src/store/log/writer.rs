@@ -32,7 +32,7 @@ pub(super) struct Writer {
     durable: (u64, u64),
     /// The offset up to which the segment may hold entries that were rolled back because the disk was full, or 0.
     rolled_back_end: u64,
-    /// Whether a full disk has caused a rollback since the last call of `take_rolled_back`.
+    /// Whether a full disk has caused a rollback since the last call of `take_rollback_flag`.
     pub(super) has_rolled_back: bool,
 }
 
@@ -144,7 +144,7 @@ impl Writer {
         self.durable.1 -= bytes;
     }
 
-    pub(super) fn take_rolled_back(&mut self) -> bool {
+    pub(super) fn take_rollback_flag(&mut self) -> bool {
         std::mem::take(&mut self.has_rolled_back)
     }
 

@@ -23,14 +23,14 @@ pub use self::reader::PackReader;
 use self::segment::{EXTENSION, Extent, SEGMENT_SIZE, TABLE_SIZE};
 use super::StoreError;
 use super::activity::note_progress;
-use super::files::{self, damaged, full_or_failure, io_failure};
+use super::files::{self, damaged, full_or_io_failure, io_failure};
 use crate::background_errors::note_background_error;
 
 /// The name of a pack's folder, beside the store of its node.
 pub const FOLDER: &str = "chunks";
 const UNREADABLE_EXT: &str = "unreadable";
 /// The disk space that blobs leave free for the logs, in bytes. On a small disk, a quarter of the disk is reserved instead.
-const LOG_RESERVE: u64 = 1 << 30;
+const BYTES_RESERVED_FOR_LOGS: u64 = 1 << 30;
 
 /// The blobs of a node, packed into segment files. One thread writes, and any thread reads.
 #[derive(Debug)]
@@ -81,7 +81,7 @@ fn is_data_loss(error: &io::Error) -> bool {
 
 /// Returns the bytes that blobs may still take on a disk, or `None` if its size is 0, as on ramfs, which knows no size.
 fn free_for_blobs(size: u64, available: u64) -> Option<u64> {
-    (size > 0).then(|| available.saturating_sub(LOG_RESERVE.min(size / 4)))
+    (size > 0).then(|| available.saturating_sub(BYTES_RESERVED_FOR_LOGS.min(size / 4)))
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -256,12 +256,12 @@ impl Pack {
             None if self.free_space() == Some(0) => return Err(StoreError::Full),
             none => {
                 let open =
-                    Appender::create(&self.dir, writer.last + 1).map_err(full_or_failure(&self.dir))?;
+                    Appender::create(&self.dir, writer.last + 1).map_err(full_or_io_failure(&self.dir))?;
                 writer.last += 1;
                 none.insert(open)
             }
         };
-        let extent = open.append(blob, caching).map_err(full_or_failure(&self.dir))?;
+        let extent = open.append(blob, caching).map_err(full_or_io_failure(&self.dir))?;
         writer.lengths.add_extent(extent);
         *writer.used.entry(extent.segment).or_default() += 1;
         if let Some(older) = lock(&self.index).insert(blob.id(), extent) {
@@ -356,7 +356,7 @@ impl Pinned {
             }
             Ok(())
         };
-        segment_numbers(&self.dir, EXTENSION)?.into_iter().try_for_each(copy).map_err(full_or_failure(to))
+        segment_numbers(&self.dir, EXTENSION)?.into_iter().try_for_each(copy).map_err(full_or_io_failure(to))
     }
 }
 

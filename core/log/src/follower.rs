@@ -134,7 +134,6 @@ impl<M: Machine> Group<M> {
         cx.send(from, Message::Appended { term, matched: self.log.last().index, counts: true });
     }
 
-    /// Records that the log is the same as that of the present leader up to the index `upto`.
     fn advance_leader_match(&mut self, upto: u64) {
         self.leader_match.index = self.leader_match.index.max(upto);
         self.leader_match.term = self.term();

@@ -153,7 +153,6 @@ struct WaiverInputs {
     members_since: u64,
 }
 
-/// A node's log end, commit index and leadership when the probe last checked it.
 #[derive(Clone, Copy, Debug, Default)]
 struct LastObservedReplica {
     last: Position,

@@ -30,7 +30,6 @@ const BULK_BYTES_MAX: u64 = 4 << 20;
 /// The smaller limit that replaces [`BULK_BYTES_MAX`] while a long request has waited for [`OVERLOAD_WAIT_MIN`].
 const OVERLOADED_BULK_BYTES_MAX: u64 = 256 << 10;
 const OVERLOAD_WAIT_MIN: Duration = Duration::from_secs(2);
-/// The latency from which an answer is taken to have waited in a queue.
 const QUEUED_LATENCY_MIN: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Debug, Serialize)]
@@ -119,7 +118,7 @@ impl<M: Machine> ClientRequests<M> {
         }
     }
 
-    /// Marks a request's long answer as lost, because the marker behind it has arrived while the request is still pending.
+    /// Handles the marker that is sent after a long answer. If the request is still pending, its answer was lost.
     pub(super) fn mark_answer_lost_if_pending(&mut self, number: u64) {
         if let Some(waiting) = self.waiting.get_mut(&number) {
             waiting.is_answer_lost = true;

@@ -19,8 +19,9 @@ use super::state::{PageContent, State};
 pub struct Snapshot<M: Machine>(pub(super) State<M>);
 
 impl<M: Machine> Group<M> {
-    /// The state of this replica, if it has applied the entries up to this index, and one of this term. A new leader does not
-    /// know how far its predecessor has committed until it has committed an entry itself.
+    /// A snapshot of this replica, once its last applied entry has reached both `index` and `term`. `None` before that, while
+    /// halted, or in the middle of an entry. The term matters because a new leader does not know how far its predecessor has
+    /// committed until it has committed an entry itself.
     #[must_use]
     pub fn snapshot_after(&self, term: u64, index: u64) -> Option<Snapshot<M>> {
         let State { at, unfinished, .. } = &self.state;

@@ -10,7 +10,6 @@ use crate::{
     Refusal,
 };
 
-/// The maximum number of entries that a learner may lack to be promoted to a voter.
 const PROMOTION_LAG_ENTRIES_MAX: u64 = 256;
 /// The maximum number of committed bytes that a learner may lack to be promoted. The next commit may have to wait for them.
 const PROMOTION_LAG_BYTES_MAX: usize = 256 << 10;

@@ -13,9 +13,7 @@ use tokio::sync::Notify;
 
 use super::frame_head;
 
-/// Maximum size up to which consecutive frames of a service are merged into one queue entry, in bytes.
 const MERGED_FRAME_BYTES_MAX: usize = 64 << 10;
-/// Maximum capacity of the buffer that is kept for reuse, in bytes. Larger ones are freed.
 const SPARE_BUFFER_CAPACITY_MAX: usize = 2 << 20;
 
 #[derive(Debug, Default)]
@@ -59,7 +57,6 @@ impl Outbox {
         self.lock().queues.iter().find(|queue| queue.service == service).map_or(0, |queue| queue.bytes)
     }
 
-    /// The time since the outbox was last opened or closed.
     pub(super) fn time_since_open_or_close(&self) -> Duration {
         self.lock().changed_at.map_or(Duration::MAX, |moment| moment.elapsed())
     }

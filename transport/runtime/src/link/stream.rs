@@ -113,9 +113,7 @@ pub struct Config {
 
 /// Maximum number of queued inputs without flow control, such as reachability changes. Beyond it, the connections' readers wait.
 const INBOX_PERMITS: usize = 64;
-/// The service number of a protocol that does not share its link.
 const UNSHARED_LINK_SERVICE_NUMBER: u16 = 0;
-/// Maximum number of consecutive inputs from control lanes before a waiting bulk frame gets its turn.
 const CONSECUTIVE_CONTROL_INPUTS_MAX: u32 = 16;
 
 /// A link over byte streams.

@@ -17,7 +17,6 @@ pub(super) fn io_failure(path: &Path) -> impl FnOnce(io::Error) -> StoreError {
     move |error| StoreError::Failed { path: path.to_owned(), error }
 }
 
-/// Like [`io_failure`], but converts a lack of space or quota into `StoreError::Full`.
 pub(super) fn full_or_io_failure(path: &Path) -> impl FnOnce(io::Error) -> StoreError {
     move |error| match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => StoreError::Full,

@@ -49,7 +49,6 @@ const WINDOW_BYTES_FOR_DOUBLING_MIN: f64 = (128 << 10) as f64;
 const RTT_FOR_DOUBLING_MIN: f64 = 0.100;
 /// The smallest change of the base delay that counts. A smaller one may be a measurement error.
 const BASE_DELAY_SHIFT_MIN: f64 = 0.030;
-/// Maximum delay that the queues of other traffic add to the target.
 const CROSS_TRAFFIC_DELAY_MAX: f64 = 0.200;
 /// The minimum pacing rate, in windows per round trip.
 const PACING_GAIN: f64 = 1.25;

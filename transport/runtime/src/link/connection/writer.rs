@@ -21,7 +21,6 @@ use crate::link::{Count, DisconnectReason, frame_head};
 const BATCH_BYTES_MAX: usize = 16 << 10;
 /// The bytes of whole frames per service and round trip that bypass congestion control, for heartbeats, votes and the like.
 const EXPRESS_BYTES_PER_RTT_MAX: usize = 1 << 10;
-/// Maximum capacity that a service's frame buffer keeps while there is nothing to write, in bytes.
 const IDLE_BUFFER_CAPACITY_MAX: usize = 64 << 10;
 
 pub(super) struct Writer<'a> {

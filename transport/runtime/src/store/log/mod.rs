@@ -51,7 +51,6 @@ use super::files::{self, damaged, full_or_io_failure, io_failure};
 use super::pack::Pack;
 use super::{OpenedStore, RecordSizes, Store, StoreError, record_size};
 
-/// The advice in error messages about a store that has lost data.
 const DATA_LOSS_ADVICE: &str = "If other nodes have the data, move away this node's folder `data`, or in a cloud only \
     `data/services/NAME` and `NAME.created` beside it. At its next start, the node then recovers from the others. Never copy an \
     old folder back. See \"A node has lost data\" in docs/cloud/troubleshooting.md";

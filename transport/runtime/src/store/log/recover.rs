@@ -47,7 +47,6 @@ pub(super) fn recover(folder: &Path, manifest: &Manifest) -> Result<RecoveredLog
 
 type SegmentResult = Result<(SegmentHeader, Vec<u8>), StoreError>;
 
-/// Like [`recover`], with a function `read` that provides each segment by its number.
 pub(super) fn recover_with_reader(
     folder: &Path,
     manifest: &Manifest,

@@ -264,7 +264,9 @@ impl HubNode {
             return;
         }
         if cx.program_version >= JOBS_ALWAYS_SAVED {
-            compare_checkpoints_only_if(&mut self.log, |machine| !machine.hub().rules().may_differ_in_jobs());
+            compare_checkpoints_only_if(&mut self.log, |machine| {
+                !machine.hub().rules().replicas_may_hold_different_jobs()
+            });
         } else {
             self.log = Embedded::boot(&self.config.log_of_earlier_release(), cx.me);
         }
@@ -521,7 +523,7 @@ impl HubNode {
             self.change(vec![Event::Resumed { next_copy: CopyId(last.0 + 1) }], cx);
         }
         let hub = self.log.machine().hub();
-        let is_up_to_date = hub.is_up_to_date(worker, &running);
+        let is_up_to_date = hub.has_exactly_these_leases(worker, &running);
         if !is_up_to_date && !hub.has_worker(worker) {
             // No revocation has reached it since it was given up. In earlier versions, it registers again only when it is idle.
             let copies: Vec<CopyId> = running
@@ -560,7 +562,7 @@ impl HubNode {
         let mut outbox = Outbox::default();
         let mut events = Vec::new();
         for copy in hub.assignments(worker).filter(|copy| !has.contains(copy)) {
-            if hub.is_replaced(copy) {
+            if hub.is_superseded(copy) {
                 events.push(Event::Result { worker, copy, outcome: hub::CopyOutcome::Stopped });
             } else if let Some(assignment) = assignment(hub, copy, self.me, &mut outbox.orders) {
                 outbox.assign.entry(worker).or_default().push(assignment);

@@ -60,7 +60,7 @@ impl Config {
         let Record::Log(replication::Record::Entries { entries, .. }) = record else { return false };
         entries.iter().any(|entry| {
             let Payload::Change { entry: change, .. } = &entry.payload else { return false };
-            matches!(&**change, Change::Events(events) if events.iter().any(|event| self.rules.has_other_policies(event)))
+            matches!(&**change, Change::Events(events) if events.iter().any(|event| self.rules.differs_in_policies(event)))
         })
     }
 }

@@ -95,7 +95,7 @@ pub use lifecycle::health::Health;
 pub use lifecycle::liveness::Watch;
 pub(crate) use lifecycle::rerun;
 pub use lifecycle::stage::{TaskFailure, TaskStage};
-pub(crate) use lifecycle::stranded_tasks::LOSSES_MAX;
+pub(crate) use lifecycle::stranded_tasks::LOSS_RETRIES_MAX;
 pub use planning::plan::{DagPolicy, PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MAX};
 pub(crate) use rules::Tariff;
 pub use rules::{Parameters, Rules};

@@ -155,20 +155,20 @@ impl Parameters {
 /// - 9: the tasks of a worker's queue are sent ahead to that worker, whose reports renew leases.
 /// - 10: the jobs of version 9 are dropped. Graceful shutdowns of workers have a limit of their own. Only compared programs are judged.
 ///   Policies that balance load draw among ties. In a simulation, lost results are computed again, and uploads occupy no capacity.
-pub(super) const DECISIONS: u32 = 10;
+pub(super) const LATEST_DECISIONS_VERSION: u32 = 10;
 /// The decisions of hubs that speak version 8 of the protocol.
-const SEND_AHEAD_DECISIONS: u32 = 9;
+const PROTOCOL_8_DECISIONS_VERSION: u32 = 9;
 /// The decisions of hubs that speak version 7 of the protocol. A program that drives a [`Hub`](super::Hub) directly uses them too, because
 /// its workers expect only copies for which they have free capacity.
-const ORPHANED_RUN_DECISIONS: u32 = 8;
+const PROTOCOL_7_DECISIONS_VERSION: u32 = 8;
 /// The decisions of hubs that speak version 6 of the protocol.
-const INCIDENT_DECISIONS: u32 = 7;
+const PROTOCOL_6_DECISIONS_VERSION: u32 = 7;
 /// The decisions of hubs that speak version 5 of the protocol.
-const PROGRAM_DECISIONS: u32 = 6;
+const PROTOCOL_5_DECISIONS_VERSION: u32 = 6;
 /// The decisions of hubs that speak version 4 of the protocol.
-const STRANDED_DECISIONS: u32 = 5;
+const PROTOCOL_4_DECISIONS_VERSION: u32 = 5;
 /// The latest version of the decisions that all supported releases know. They would treat a later version like this one, and diverge.
-const COMPATIBLE_DECISIONS: u32 = 4;
+const COMPATIBLE_DECISIONS_VERSION: u32 = 4;
 
 /// The rules by which a hub decides: its parameters, its policies and the version of its decisions.
 #[derive(Clone, Debug)]
@@ -228,7 +228,7 @@ impl Rules {
         Self {
             hub: hub.clone(),
             trust_parameters: trust.clone(),
-            decisions: ORPHANED_RUN_DECISIONS,
+            decisions: PROTOCOL_7_DECISIONS_VERSION,
             is_logged: false,
             policies: Validation::ALL.iter().map(policy).collect(),
             validation: trust.validation,
@@ -249,19 +249,19 @@ impl Rules {
 
     /// Clones the rules with the version of the decisions that all supported releases know.
     pub(crate) fn as_compatible(&self) -> Self {
-        Self { decisions: COMPATIBLE_DECISIONS, ..self.clone() }
+        Self { decisions: COMPATIBLE_DECISIONS_VERSION, ..self.clone() }
     }
 
     /// Clones the rules with the version of the decisions that belongs to a version of the protocol.
     pub(crate) fn for_protocol(&self, version: u16) -> Self {
         let decisions = match version {
-            ..=3 => COMPATIBLE_DECISIONS,
-            4 => STRANDED_DECISIONS,
-            5 => PROGRAM_DECISIONS,
-            6 => INCIDENT_DECISIONS,
-            7 => ORPHANED_RUN_DECISIONS,
-            8 => SEND_AHEAD_DECISIONS,
-            _ => DECISIONS,
+            ..=3 => COMPATIBLE_DECISIONS_VERSION,
+            4 => PROTOCOL_4_DECISIONS_VERSION,
+            5 => PROTOCOL_5_DECISIONS_VERSION,
+            6 => PROTOCOL_6_DECISIONS_VERSION,
+            7 => PROTOCOL_7_DECISIONS_VERSION,
+            8 => PROTOCOL_8_DECISIONS_VERSION,
+            _ => LATEST_DECISIONS_VERSION,
         };
         Self { decisions, ..self.clone() }
     }
@@ -301,8 +301,8 @@ impl Rules {
     }
 
     /// Whether hubs may differ in their [jobs](super::state::jobs). Release 0.2.4 kept some that its earlier checkpoints lack.
-    pub(crate) const fn may_differ_in_jobs(&self) -> bool {
-        self.decisions == SEND_AHEAD_DECISIONS
+    pub(crate) const fn replicas_may_hold_different_jobs(&self) -> bool {
+        self.decisions == PROTOCOL_8_DECISIONS_VERSION
     }
 
     /// Whether the state counts the [graceful shutdowns](super::lifecycle::shutdown) of workers.
@@ -351,7 +351,7 @@ impl Rules {
     }
 
     /// Whether a task that leaves its plan before its turn may go to the planned worker at once.
-    pub(super) const fn frees_planned_worker(&self) -> bool {
+    pub(super) const fn may_reuse_worker_of_abandoned_plan(&self) -> bool {
         self.decisions >= 4
     }
 
@@ -365,7 +365,7 @@ impl Rules {
 
     /// The version of the decisions that applies once the log names version `logged`. Each term opens with the compatible version, but a
     /// state that has reached version 6 never goes back.
-    pub(super) fn decisions_after(&self, logged: u32) -> u32 {
+    pub(super) fn effective_decisions_version(&self, logged: u32) -> u32 {
         if self.is_logged && self.has_v6_state() { logged.max(self.decisions) } else { logged }
     }
 
@@ -400,7 +400,7 @@ impl Rules {
         factories: Option<Arc<PolicyFactories>>,
         topology: Topology,
     ) -> Option<Self> {
-        let hub = PolicyFactories::parameters_in(factories.as_deref(), hub)?;
+        let hub = PolicyFactories::parameters_if_policies_match(factories.as_deref(), hub)?;
         let (hub, trust): (Parameters, trust::Parameters) = (hub.read()?, trust.read()?);
         let comparator = Comparator::of(&trust);
         Some(Self { decisions, is_logged: true, factories, topology, ..Self::new(&hub, &trust, comparator) })

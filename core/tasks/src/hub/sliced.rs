@@ -69,7 +69,7 @@ impl SlicedEvent {
     ) -> bool {
         if let (NextPart::Begin, Event::Rules { decisions, hub: parameters, trust }) = (&self.next, event) {
             // Unreadable rules are ignored. They never took effect, because the node that logged them had to read them too.
-            let decisions = hub.rules.decisions_after(*decisions);
+            let decisions = hub.rules.effective_decisions_version(*decisions);
             if let Some(rules) = Rules::from_log(
                 decisions,
                 parameters,
@@ -85,7 +85,7 @@ impl SlicedEvent {
                     hub.state.now = hub.state.now.max(at);
                     hub.state.strays.since = hub.state.wall_clock();
                 }
-                if hub.rules.may_differ_in_jobs() && !rules.may_differ_in_jobs() {
+                if hub.rules.replicas_may_hold_different_jobs() && !rules.replicas_may_hold_different_jobs() {
                     hub.state.jobs = Default::default();
                 }
                 hub.rules = Arc::new(rules);

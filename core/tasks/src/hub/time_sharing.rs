@@ -55,7 +55,7 @@ impl State {
     }
 
     /// Restarts the timeouts of a time-shared worker's copies from now, because their progress is unknown after a change of the load.
-    pub(super) fn restart_shared_timeouts(&mut self, who: Identity) {
+    pub(super) fn restart_time_shared_timeouts(&mut self, who: Identity) {
         let Some(worker) = self.workers.worker(who) else { return };
         // While the copies still share cores, the start time of the newest one counts for all.
         let count = if worker.slowdown() > 1 { 1 } else { worker.copies.len() };

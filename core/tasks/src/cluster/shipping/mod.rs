@@ -140,18 +140,18 @@ pub(super) fn assignment(hub: &Hub, copy: CopyId, me: NodeId, orders: &mut Order
             terms.is_offloaded = hub.origin_of(task).is_some();
             if terms.is_offloaded {
                 terms.upload =
-                    UploadTerms { key: hub.key_at_worker(task), is_reported: hub.awaits_upload(copy) };
+                    UploadTerms { key: hub.worker_queue_key(task), is_reported: hub.awaits_upload(copy) };
             }
             terms.output = hub.destination_of(task).zip(hub.task(task)).map(|(to, it)| {
                 let bytes = if to == node(who) { 0 } else { it.spec.output.0 };
                 Shipment { to, cargo: cargo(Piece { id: DataId::Output { task, copy }, bytes }, capacity) }
             });
         }
-        let needed = hub.find_sources(who, task, hub.data_of(copy));
+        let needed = hub.find_sources(who, task, hub.data_needed_by(copy));
         // Only the worker knows whether it has got lost data in time. It also knows best when those of its line are due.
         terms.must_ask = needed.has_lost_data() || terms.is_ahead && !terms.is_offloaded;
         terms.shortage = if !needed.shortage.repeats.is_empty() {
-            hub.data_of(copy)
+            hub.data_needed_by(copy)
         } else if terms.must_ask {
             needed.shortage
         } else {

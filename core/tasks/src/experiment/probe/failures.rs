@@ -9,7 +9,7 @@ use super::roster::Roster;
 use crate::cluster::defect::Defect;
 use crate::cluster::hub_node::node;
 use crate::cluster::{Cluster, Notice, Worker};
-use crate::hub::{Hub, LOSSES_MAX, TaskFailure, TaskId, TaskStage};
+use crate::hub::{Hub, LOSS_RETRIES_MAX, TaskFailure, TaskId, TaskStage};
 use crate::trust::Identity;
 
 pub(crate) const NO_NEEDLESS_FAILURE: &str = "no-needless-failure";
@@ -82,7 +82,7 @@ impl Failures {
         let TaskStage::Failed(failure) = stage else { return };
         let Some(task) = scene.hub.task(id) else { return };
         // The hub gives up a task that seems to crash its workers.
-        let is_lost_too_often = task.attempts >= task.spec.retries + LOSSES_MAX;
+        let is_lost_too_often = task.attempts >= task.spec.retries + LOSS_RETRIES_MAX;
         let how = match failure {
             TaskFailure::Unclaimed if !is_lost_too_often && !scene.hub.has_lost_input(id) => {
                 "for lack of a worker"

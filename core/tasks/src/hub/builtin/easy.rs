@@ -86,7 +86,7 @@ impl Transition<'_> {
     ) -> Time {
         let profile = self.state.extras.profiles.get(&id);
         let estimate = profile.and_then(|profile| profile.estimate);
-        let work = estimate.unwrap_or_else(|| self.state.work_on(id, who));
+        let work = estimate.unwrap_or_else(|| self.state.work_at_unit_speed(id, who));
         truncate_to_second(
             self.state.now
                 + worker.compute_time(work)
@@ -115,7 +115,7 @@ impl Transition<'_> {
 
     /// Reserves the earliest time at which there is capacity for a task, if all copies end when they should. `None` if no worker could take
     /// the task, or all of them together are too small.
-    pub(in crate::hub) fn make_reservation(&self, id: TaskId) -> Option<Reservation> {
+    pub(in crate::hub) fn earliest_reservation(&self, id: TaskId) -> Option<Reservation> {
         let state = &*self.state;
         let task = state.tasks.get(&id)?;
         let usable = state.workers.iter().filter(|(who, worker)| self.could_use(id, task, *who, worker));

@@ -17,7 +17,7 @@ use crate::hub::entry::{Needs, TaskId};
 /// The number of passes without an eligible worker after which a task's attempt fails.
 pub(in crate::hub) const STALE_PASSES_MAX: u32 = 50;
 const BILLION: i128 = 1_000_000_000;
-const STALE_PENALTY: i128 = 10;
+const PRIORITY_PENALTY_PER_STALE_PASS: i128 = 10;
 /// The ratio of priorities, in tenths, above which a waiting task replaces an active one.
 const SWAP_RATIO_TENTHS: i128 = 13;
 const RUNNING_BOOST_TENTHS: i128 = 12;
@@ -45,14 +45,15 @@ impl WindowTask {
     /// The task's priority P, in billionths.
     pub(in crate::hub) fn priority(&self, now: Time) -> i128 {
         let age = i128::from(now.since(self.submitted).as_nanos());
-        let calm =
-            age * BILLION / i128::from(self.weight.max(1)) - STALE_PENALTY * i128::from(self.stale) * BILLION;
+        let calm = age * BILLION / i128::from(self.weight.max(1))
+            - PRIORITY_PENALTY_PER_STALE_PASS * i128::from(self.stale) * BILLION;
         if self.in_progress { calm * RUNNING_BOOST_TENTHS / 10 } else { calm }
     }
 
     /// The submission time plus the penalty for stale passes: the `birth` that orders tasks of the same weight.
     fn effective_submit_time(&self) -> i128 {
-        i128::from(self.submitted.0) + STALE_PENALTY * i128::from(self.stale) * i128::from(self.weight)
+        i128::from(self.submitted.0)
+            + PRIORITY_PENALTY_PER_STALE_PASS * i128::from(self.stale) * i128::from(self.weight)
     }
 }
 

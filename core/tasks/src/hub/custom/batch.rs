@@ -174,7 +174,7 @@ impl<'a> BatchView<'a> {
     }
 
     fn expected_time(&self, id: TaskId, who: Identity, worker: &Worker) -> Duration {
-        let work = self.estimate(id).unwrap_or_else(|| self.state.work_on(id, who));
+        let work = self.estimate(id).unwrap_or_else(|| self.state.work_at_unit_speed(id, who));
         worker.compute_time(work)
             + worker.transfer_time(self.state.missing_bytes(id, &self.state.tasks[&id], who, self.rules))
     }
@@ -282,7 +282,7 @@ impl Source for BatchView<'_> {
         worker.could_provide_cores(&spec.needs, 1) && self.state.is_trusted(who, spec.trust)
     }
 
-    fn has_had(&self, task: usize, worker: usize) -> bool {
+    fn is_excluded_from_worker(&self, task: usize, worker: usize) -> bool {
         let id = self.tasks[task];
         let who = self.worker_id(worker);
         self.state.is_excluded(who, id)

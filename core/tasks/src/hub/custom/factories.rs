@@ -52,8 +52,8 @@ impl Rules {
         self.factories.iter().flat_map(|factories| factories.identities())
     }
 
-    pub(crate) fn has_other_policies(&self, event: &Event) -> bool {
-        matches!(event, Event::Rules { hub, .. } if PolicyFactories::parameters_in(self.factories.as_deref(), hub).is_none())
+    pub(crate) fn differs_in_policies(&self, event: &Event) -> bool {
+        matches!(event, Event::Rules { hub, .. } if PolicyFactories::parameters_if_policies_match(self.factories.as_deref(), hub).is_none())
     }
 }
 
@@ -93,7 +93,7 @@ impl PolicyFactories {
     }
 
     /// Extracts the hub's parameters from their [stored form](Self::to_stored). Returns `None` if that records other policies.
-    pub(in crate::hub) fn parameters_in<'v>(
+    pub(in crate::hub) fn parameters_if_policies_match<'v>(
         factories: Option<&Self>,
         stored: &'v StoredValue,
     ) -> Option<&'v StoredValue> {

@@ -29,7 +29,7 @@ impl State {
             overlap: spec.overlap,
             attempt: task.attempt,
             dependents: self.tasks.get(&id.original()).map_or(0, |task| task.dependents.len() as u32),
-            job: self.jobs.number_of(id),
+            job: self.jobs.job_id_of(id),
             origin: self.jobs.origin_of(id).map(Identity::from),
             holders: self.intact_holders_of(id).map(Identity::from).collect(),
         })

@@ -23,7 +23,7 @@ impl Transition<'_> {
     }
 
     /// Whether spot-checks for its voters may decide a task.
-    pub(in crate::hub) fn learns_from_checks(&self, task: &Task) -> bool {
+    pub(in crate::hub) fn can_spot_checks_decide(&self, task: &Task) -> bool {
         match &self.custom {
             Some(custom) if self.has_custom_trust(task) => custom.checks_voters,
             _ => self.rules.trust_policy(task.spec.validation).learns_from_checks(),

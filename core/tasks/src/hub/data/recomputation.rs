@@ -17,17 +17,17 @@ use crate::hub::state::Task;
 use crate::hub::{CopyId, Hub, State, TaskFailure, TaskId, TaskStage, Transition};
 
 /// The number of low bits in a recomputation's id that hold the id of its original task. The high bits count the hub's recomputations.
-const TASK_BITS: u32 = 40;
+const ORIGINAL_TASK_ID_BITS: u32 = 40;
 const LOST_INPUT_REASON: &str = "its input was lost with the disks that held it";
 
 impl TaskId {
     /// The task that this one computes again, or else itself.
     pub(crate) const fn original(self) -> Self {
-        Self(self.0 & ((1 << TASK_BITS) - 1))
+        Self(self.0 & ((1 << ORIGINAL_TASK_ID_BITS) - 1))
     }
 
     pub(crate) const fn is_recomputation(self) -> bool {
-        self.0 >> TASK_BITS > 0
+        self.0 >> ORIGINAL_TASK_ID_BITS > 0
     }
 }
 
@@ -161,7 +161,7 @@ impl Transition<'_> {
         let state = &mut *self.state;
         let losses = &mut state.catalogue.losses;
         losses.count += 1;
-        let id = TaskId(losses.count << TASK_BITS | of.0);
+        let id = TaskId(losses.count << ORIGINAL_TASK_ID_BITS | of.0);
         losses.recomputations.insert(of, id);
 
         let original = &state.tasks[&of];
@@ -196,7 +196,7 @@ impl Transition<'_> {
             self.state.catalogue.losses.awaited.iter().map(|(reader, _)| *reader).collect();
         for reader in readers {
             let still_lost = self.state.writers_of_lost_data(reader, false);
-            let needless = self.stop_awaiting(reader, |writer| !still_lost.contains(&Some(writer)));
+            let needless = self.stop_awaiting_results(reader, |writer| !still_lost.contains(&Some(writer)));
             self.run_cascade((!needless.is_empty()).then_some(Cascade::GiveUp(needless)));
             self.resume_if_data_is_back(reader);
         }
@@ -211,7 +211,7 @@ impl Transition<'_> {
     }
 
     /// Ends a task's wait for the lost results of the selected tasks. Returns the cancellations of recomputations that no task needs.
-    fn stop_awaiting(
+    fn stop_awaiting_results(
         &mut self,
         reader: TaskId,
         is_meant: impl Fn(TaskId) -> bool,
@@ -232,7 +232,7 @@ impl Transition<'_> {
 
     /// The tasks that end because this one ends without an answer: recomputations that only it needed, and readers that await it.
     pub(in crate::hub) fn ends_caused_by(&mut self, id: TaskId) -> Vec<(TaskId, TaskStage)> {
-        let mut ends = self.stop_awaiting(id, |_| true);
+        let mut ends = self.stop_awaiting_results(id, |_| true);
         if id.is_recomputation() {
             let failed = TaskStage::Failed(TaskFailure::Dependency(id.original()));
             ends.extend(

@@ -107,7 +107,7 @@ impl JobData {
 
 impl Hub {
     /// All data that a copy needs, including those that its worker already has.
-    pub(crate) fn data_of(&self, copy: CopyId) -> MissingData {
+    pub(crate) fn data_needed_by(&self, copy: CopyId) -> MissingData {
         let state = &self.state;
         let pieces = match state.assignment(copy) {
             Some(check) if check.right.is_some() => {
@@ -140,7 +140,7 @@ impl Hub {
                     sourced.shortage.pieces.push(piece);
                 }
                 (Location::Lost, DataId::Edge { from, .. }) if job.is_none() => {
-                    if sourced.shortage.repeats.insert(from, state.work_on(from, who)).is_none() {
+                    if sourced.shortage.repeats.insert(from, state.work_at_unit_speed(from, who)).is_none() {
                         open.extend(state.pieces_of(from, None));
                     }
                 }

@@ -48,7 +48,7 @@ impl Hub {
     }
 
     /// The position of an offloaded task in its worker's queue, the same as at the hub. With `None`, the task joins the end.
-    pub(crate) fn key_at_worker(&self, id: TaskId) -> Option<(Key, TaskId)> {
+    pub(crate) fn worker_queue_key(&self, id: TaskId) -> Option<(Key, TaskId)> {
         let is_ordered = self.rules.orders_offloaded_by_key();
         self.state.tasks.get(&id).filter(|task| is_ordered && !task.is_ranked).map(|task| (task.key, id))
     }

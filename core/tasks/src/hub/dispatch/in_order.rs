@@ -22,7 +22,7 @@ use crate::hub::state::workers::Worker;
 use crate::trust::Identity;
 
 /// The maximum number of tasks that one scan leaves waiting, before it defers the rest of the queue.
-const PASSED_OVER_MAX: usize = 10_000;
+const SKIPPED_TASKS_PER_SCAN_MAX: usize = 10_000;
 /// The maximum number of consecutive tasks of a sub-queue that fit a free worker but do not start. The rest of that sub-queue then waits.
 /// The limit does not apply under `easy`, where a short task may follow any number of longer ones.
 const UNPLACED_TASKS_MAX: u32 = 256;
@@ -82,7 +82,7 @@ impl Transition<'_> {
         let mut heads: OrderedSet<((Key, TaskId), LaneId)> = heads.collect();
         let mut misses: OrderedMap<LaneId, u32> = OrderedMap::new();
         let mut waiting = 0;
-        while waiting < PASSED_OVER_MAX
+        while waiting < SKIPPED_TASKS_PER_SCAN_MAX
             && !self.needs_new_keys()
             && self.state.workers.available_count() > self.holds.workers.len()
             && let Some((place, id)) = heads.pop_first()
@@ -109,7 +109,7 @@ impl Transition<'_> {
                 self.count_override(Override::CutShort, 1);
             }
         }
-        if waiting >= PASSED_OVER_MAX && !heads.is_empty() {
+        if waiting >= SKIPPED_TASKS_PER_SCAN_MAX && !heads.is_empty() {
             self.count_override(Override::CutShort, 1);
         }
         for id in self.state.queue.queued_lanes().map(|(id, _)| id).collect::<Vec<_>>() {
@@ -141,7 +141,7 @@ impl Transition<'_> {
         let of_use = idle.filter(|(who, worker)| self.could_use(id, task, *who, worker)).map(|(who, _)| who);
         let of_use: Vec<Identity> = of_use.collect();
         if self.queue_policy == QueuePolicy::Easy {
-            self.holds.reservation = self.make_reservation(id);
+            self.holds.reservation = self.earliest_reservation(id);
             if self.holds.reservation.is_some() {
                 return;
             }

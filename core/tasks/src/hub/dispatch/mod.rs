@@ -385,7 +385,7 @@ impl Transition<'_> {
     fn assign_copy(&mut self, id: TaskId, who: Identity, claim: CoreClaim) {
         let is_planned = |task: &Task| task.place.as_ref().is_some_and(|place| place.worker == who);
         let data = self.state.tasks.get(&id).map_or(0, |task| self.bytes_to_send(id, task, who));
-        let work = self.work_at_slowest_part(id, who);
+        let work = self.work_until_slowest_part_ends(id, who);
         let parts = mem::take(&mut self.spanned_cores);
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };

@@ -66,28 +66,28 @@ impl Transition<'_> {
             return None;
         }
         let candidates = (0..parts.len()).filter(|at| !state.is_excluded(parts[*at].0, id));
-        let lead = candidates.min_by_key(|at| Reverse(self.time_of_part(id, parts[*at].0)))?;
+        let lead = candidates.min_by_key(|at| Reverse(self.part_compute_time(id, parts[*at].0)))?;
         parts.swap(0, lead);
         Some(parts)
     }
 
     /// How long a worker needs for its part of a simulated job. Real calls have no parts, since one worker does all their work.
-    fn time_of_part(&self, id: TaskId, who: Identity) -> Option<Duration> {
+    fn part_compute_time(&self, id: TaskId, who: Identity) -> Option<Duration> {
         let is_simulated = self.state.tasks.get(&id)?.spec.call.service == Service::StandIn;
         let worker = self.state.workers.worker(who)?;
-        is_simulated.then(|| worker.compute_time(self.state.work_on(id, who)))
+        is_simulated.then(|| worker.compute_time(self.state.work_at_unit_speed(id, who)))
     }
 
     /// The work that keeps the computing worker busy until the slowest of the chosen parts is done.
-    pub(super) fn work_at_slowest_part(&self, id: TaskId, lead: Identity) -> Duration {
+    pub(super) fn work_until_slowest_part_ends(&self, id: TaskId, lead: Identity) -> Duration {
         if let Some(slowest) =
-            self.spanned_cores.iter().filter_map(|(who, _)| self.time_of_part(id, *who)).max()
-            && Some(slowest) > self.time_of_part(id, lead)
+            self.spanned_cores.iter().filter_map(|(who, _)| self.part_compute_time(id, *who)).max()
+            && Some(slowest) > self.part_compute_time(id, lead)
             && let Some(worker) = self.state.workers.worker(lead)
         {
             return worker.capacity.does(slowest);
         }
-        self.state.work_on(id, lead)
+        self.state.work_at_unit_speed(id, lead)
     }
 
     pub(in crate::hub) fn free_lent_cores(&mut self, copy: CopyId) {

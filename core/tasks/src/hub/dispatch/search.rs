@@ -32,7 +32,7 @@ const FAILED_DRAWS_MAX: usize = 64;
 /// The maximum number of draws among the workers with the best score, which may all be unsuitable. Then the hub lists the workers.
 const TIE_DRAWS_MAX: usize = 8;
 /// The number of free workers up to which comparing them all is faster than any search.
-const FEW_WORKERS: usize = 4;
+const LINEAR_SCAN_WORKERS_MAX: usize = 4;
 
 type Candidates = SmallVec<[Candidate; 4]>;
 
@@ -209,7 +209,7 @@ impl Transition<'_> {
                 self.state
                     .workers
                     .with_capacity_for(&task.spec.needs, SearchOrder::Loose)
-                    .nth(FEW_WORKERS)
+                    .nth(LINEAR_SCAN_WORKERS_MAX)
                     .is_none()
             })
     }
@@ -305,7 +305,7 @@ impl Transition<'_> {
             trust: self.state.book.standing(who).trust,
             occupied: worker.backlog_time(),
             transfer,
-            takes: worker.compute_time(self.state.work_on(id, who)),
+            takes: worker.compute_time(self.state.work_at_unit_speed(id, who)),
         }
     }
 }

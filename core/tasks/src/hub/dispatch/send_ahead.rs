@@ -198,7 +198,7 @@ impl Transition<'_> {
         if call.is_program()
             || call.argument.len() > SHORT_MAX
             || !self.may_start(id, who)
-            || !self.could_still_take(id, who)
+            || !self.is_ready_and_fits_worker(id, who)
         {
             return None;
         }
@@ -207,7 +207,7 @@ impl Transition<'_> {
             attempt: task.attempt,
             worker: who,
             needs: task.spec.needs.clone(),
-            work: state.work_on(id, who),
+            work: state.work_at_unit_speed(id, who),
             call: Arc::clone(call),
             data: Bytes(self.bytes_to_send(id, task, who)),
             slot: CopyState::Live,
@@ -226,7 +226,7 @@ impl Transition<'_> {
     }
 
     /// Whether a task still needs a worker, and this one is large enough and neither quarantined nor blacklisted.
-    fn could_still_take(&self, id: TaskId, who: Identity) -> bool {
+    fn is_ready_and_fits_worker(&self, id: TaskId, who: Identity) -> bool {
         let both = self.state.tasks.get(&id).zip(self.state.workers.worker(who));
         both.is_some_and(|(task, worker)| {
             task.stage.is_ready() && task.wanted > 0 && worker.could_take(&task.spec.needs)
@@ -253,7 +253,7 @@ impl Transition<'_> {
             return;
         };
         if !(self.may_start(id, who)
-            && self.could_still_take(id, who)
+            && self.is_ready_and_fits_worker(id, who)
             && self.assign_with_claim(id, who, CoreClaim::None))
         {
             self.refuse_bound_task(id, who);
@@ -288,7 +288,7 @@ impl Transition<'_> {
         let is_time_shared = worker.capacity.is_time_shared();
         self.state.ahead.renewed.insert(copy, self.state.now + length);
         if is_time_shared {
-            self.state.restart_shared_timeouts(who);
+            self.state.restart_time_shared_timeouts(who);
         }
     }
 

@@ -81,13 +81,13 @@ impl TieIndex {
     }
 
     /// The number of workers with the lowest score.
-    pub(super) fn count(&self) -> u32 {
+    pub(super) fn lowest_score_count(&self) -> u32 {
         self.nodes[ROOT].best.count
     }
 
     /// The worker with this rank, by identity, among those with the lowest score.
     pub(super) fn nth(&self, mut rank: u32) -> Identity {
-        debug_assert!(rank < self.count(), "there are only {} ties", self.count());
+        debug_assert!(rank < self.lowest_score_count(), "there are only {} ties", self.lowest_score_count());
         let (mut node, mut bits) = (ROOT, 0);
         for _ in 0..self.height {
             let left = self.best_of_child(node, 0);
@@ -121,7 +121,7 @@ mod tests {
                 model.remove(&who);
                 model.extend(score.map(|score| (who, score)));
                 let best = model.iter().filter(|(_, score)| Some(*score) == model.values().min()).map(|(who, _)| *who);
-                prop_assert!((0..ties.count()).map(|rank| ties.nth(rank)).eq(best));
+                prop_assert!((0..ties.lowest_score_count()).map(|rank| ties.nth(rank)).eq(best));
             }
         }
     }

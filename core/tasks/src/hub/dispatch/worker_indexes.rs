@@ -131,7 +131,7 @@ impl WorkerIndexes {
     ) -> Option<Identity> {
         self.ties.take_if(|(indexed, _)| *indexed != score);
         let (_, ties) = self.ties.get_or_insert_with(|| (score, score.new_tie_index(all)));
-        (ties.count() > 0).then(|| ties.nth(dice.below(ties.count().into()) as u32))
+        (ties.lowest_score_count() > 0).then(|| ties.nth(dice.below(ties.lowest_score_count().into()) as u32))
     }
 
     pub(in crate::hub) fn nth_worker(&mut self, rank: usize, all: &WorkerMap) -> Option<Identity> {
@@ -154,7 +154,9 @@ impl WorkerIndexes {
 
     pub(in crate::hub) fn is_consistent(&self, all: &WorkerMap) -> bool {
         (self.identities.is_empty() || self.identities.iter().eq(all.keys()))
-            && self.ties.as_ref().is_none_or(|(score, ties)| ties.count() == score.new_tie_index(all).count())
+            && self.ties.as_ref().is_none_or(|(score, ties)| {
+                ties.lowest_score_count() == score.new_tie_index(all).lowest_score_count()
+            })
             && self
                 .scores
                 .as_ref()

@@ -29,7 +29,7 @@ choice! {
 
 impl Task {
     /// The number of workers that the task still needs, beyond those to which it is bound or for which it is planned.
-    pub(in crate::hub) fn missing_workers(&self) -> u32 {
+    pub(in crate::hub) fn unfilled_copy_count(&self) -> u32 {
         let is_held = self.place.as_ref().is_some_and(|place| !self.is_bound_to(place.worker));
         self.wanted.saturating_sub(self.bound.len() as u32 + u32::from(is_held))
     }
@@ -60,7 +60,7 @@ impl Transition<'_> {
     pub(in crate::hub) fn update_queue_entry(&mut self, id: TaskId) {
         let state = &mut *self.state;
         let Some(task) = state.tasks.get_mut(&id) else { return };
-        let wants = task.missing_workers() > 0;
+        let wants = task.unfilled_copy_count() > 0;
         if std::mem::replace(&mut task.needs_workers, wants) == wants {
             return;
         }

@@ -30,7 +30,7 @@ impl Hub {
     }
 
     /// Whether a later copy runs the same program in place of this one. If so, a worker that has never received this one must not begin it.
-    pub(crate) fn is_replaced(&self, copy: CopyId) -> bool {
+    pub(crate) fn is_superseded(&self, copy: CopyId) -> bool {
         let Some(id) = self.state.copies.get(&copy).map(|assignment| assignment.task) else { return false };
         let Some(task) = self.state.tasks.get(&id) else { return false };
         // The later copy may have ended already.

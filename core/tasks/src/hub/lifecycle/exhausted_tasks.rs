@@ -16,7 +16,7 @@ use crate::program::FailureKind;
 use crate::trust::Identity;
 
 /// The time that a review waits for new workers, in multiples of `silence`. With the default parameters, it equals `patience`.
-const SILENCES_PER_REVIEW: u64 = 5;
+const REVIEW_DELAY_IN_SILENCE_TIMEOUTS: u64 = 5;
 /// The further attempts for a task that no worker can start. The cause may pass, as a lack of memory does.
 const START_RETRIES: u32 = 3;
 /// The longest pause between attempts to start a task. The pauses double up to this while the task waits for an absent worker.
@@ -33,7 +33,7 @@ impl Transition<'_> {
     }
 
     pub(in crate::hub) fn schedule_review(&mut self, id: TaskId) {
-        let period = self.rules.hub.silence * SILENCES_PER_REVIEW;
+        let period = self.rules.hub.silence * REVIEW_DELAY_IN_SILENCE_TIMEOUTS;
         if self.rules.tracks_incidents()
             && period < self.rules.hub.patience
             // The time is a multiple of the period, so that repeated calls share one timeout.
@@ -64,7 +64,7 @@ impl Transition<'_> {
             .is_some_and(|task| was_held(task) || self.state.has_program_failed(id, task))
         {
             // The task has waited for a run on a disconnected worker.
-            return self.apply_own_verdict(id);
+            return self.apply_verdict_without_cascading(id);
         }
         if self.task_if_exhausted(id).is_none() {
             self.offer_task_again(id);
@@ -76,7 +76,7 @@ impl Transition<'_> {
         }
         let task = self.state.tasks.get(&id)?;
         let failure = self.state.current_failures(id, task).map(|setback| setback.kind).max();
-        let is_stranded = task.has_lost && self.has_returned_worker(id, task);
+        let is_stranded = task.has_lost && self.could_earlier_worker_retry(id, task);
         if failure == Some(FailureKind::NotStarted) && !is_stranded {
             return self.review_failed_starts(id);
         }

@@ -31,8 +31,9 @@ impl State {
             return false;
         }
         let registered = self.workers.iter().map(|(other, _)| other);
-        let registered = registered
-            .filter(|other| self.is_suitable(*other, id, task) && self.may_still_run(*other, id, task));
+        let registered = registered.filter(|other| {
+            self.could_run_new_attempt(*other, id, task) && self.may_still_run(*other, id, task)
+        });
         let just_lost =
             self.awaited_workers(id, task).take_while(|(_, absence)| absence.grace_until > self.now);
         registered.chain(just_lost.map(|(other, _)| other)).any(|other| count(other) < own)
@@ -92,7 +93,7 @@ impl Transition<'_> {
             assignment.worker,
         );
         if *outcome == CopyOutcome::Stopped {
-            return self.apply_own_verdict(id);
+            return self.apply_verdict_without_cascading(id);
         }
         let is_program = task.spec.call.is_program();
         let mut kind = FailureKind::Ran;
@@ -109,7 +110,7 @@ impl Transition<'_> {
         if is_program && kind == FailureKind::Ran && is_vote {
             return self.fail_attempt(id, PROGRAM_FAILED);
         }
-        self.apply_own_verdict(id)
+        self.apply_verdict_without_cascading(id)
     }
 
     fn record_task_failure(&mut self, assignment: &Assignment, kind: FailureKind) {
@@ -131,7 +132,10 @@ impl Transition<'_> {
         state
             .current_failures(id, task)
             .any(|setback| setback.kind == FailureKind::NotStarted && setback.count == 1)
-            && state.workers.iter().any(|(who, _)| is_untried(who) && state.is_suitable(who, id, task))
+            && state
+                .workers
+                .iter()
+                .any(|(who, _)| is_untried(who) && state.could_run_new_attempt(who, id, task))
     }
 
     /// Ends an attempt in which workers failed to start the task. The next one begins at once, and costs no retry.

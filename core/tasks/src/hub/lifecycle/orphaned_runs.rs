@@ -58,7 +58,7 @@ impl Transition<'_> {
     pub(super) fn awaits_other_run(&self, id: TaskId, task: &Task) -> bool {
         self.rules.tracks_orphaned_runs()
             && task.spec.call.is_program()
-            && self.state.has_connected_run(id, task)
+            && self.state.has_connected_run_with_side_effects(id, task)
     }
 
     /// Records the leased exclusive runs of an ending attempt as orphaned. If the task is cancelled, marks all its orphans so.

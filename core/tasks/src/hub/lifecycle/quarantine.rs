@@ -12,7 +12,7 @@ use crate::program::FailureKind;
 use crate::trust::Identity;
 
 /// The number of blamed failures in a row that begins a quarantine. Fewer may be chance.
-const STRIKES_MAX: u32 = 3;
+const FAILURES_BEFORE_QUARANTINE: u32 = 3;
 /// The length of the first quarantine. Each further one is twice as long, because a trial can cost a task its only attempt.
 const FIRST_QUARANTINE: Duration = Duration::from_secs(60);
 const QUARANTINE_MAX: Duration = Duration::from_secs(3_600);
@@ -77,7 +77,7 @@ impl Transition<'_> {
                 && streak.rests == 0
             {
                 streak.strikes += 1;
-                if streak.strikes == STRIKES_MAX {
+                if streak.strikes == FAILURES_BEFORE_QUARANTINE {
                     self.begin_quarantine(setback.worker, &program);
                 }
             }

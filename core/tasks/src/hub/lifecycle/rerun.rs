@@ -147,7 +147,7 @@ impl Transition<'_> {
     }
 
     /// The reply to a rerun that must create no tasks: a refusal, or the earlier reply if the request is repeated.
-    pub(super) fn reply_without_rerun(&self, user: UserId, failed: &[TaskId]) -> Option<Reply> {
+    pub(super) fn refused_or_repeated_rerun_reply(&self, user: UserId, failed: &[TaskId]) -> Option<Reply> {
         let runs = RerunCheck { state: self.state, rules: self.rules };
         let successor =
             |id: &TaskId| self.state.trails.get(id)?.rerun.filter(|run| !runs.has_lost_input(*run));

@@ -123,7 +123,7 @@ impl Transition<'_> {
     /// Spot-checks the voters of a task, to decide it or expose a wrong answer. Returns whether waiting for checks may still help.
     pub(in crate::hub) fn spot_check_voters(&mut self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
-        if !self.learns_from_checks(task) || task.checks >= TASK_SPOT_CHECKS_MAX {
+        if !self.can_spot_checks_decide(task) || task.checks >= TASK_SPOT_CHECKS_MAX {
             return false;
         }
         let voters: Vec<Identity> = task.votes.seats().map(|(who, _)| who).collect();

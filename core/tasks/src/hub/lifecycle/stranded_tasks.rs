@@ -13,7 +13,7 @@ use crate::hub::state::{CopyState, State, Task};
 use crate::trust::Identity;
 
 /// The number of attempts beyond `retries` for a task whose workers were lost. It is limited, since a task may crash every worker.
-pub(crate) const LOSSES_MAX: u32 = 3;
+pub(crate) const LOSS_RETRIES_MAX: u32 = 3;
 /// The longest pause before the next attempt of a stranded task. Workers that have restarted together register within this time, so
 /// that the attempt is not spent on their earlier incarnations.
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -51,8 +51,11 @@ impl Transition<'_> {
         let mut reviewed = OrderedSet::new();
         for (_, id) in state.queue.queued_lanes().filter_map(|(_, lane)| lane.queue.first()) {
             let Some(task) = state.tasks.get(id) else { continue };
-            for who in
-                state.workers.iter().map(|(who, _)| who).filter(|who| state.is_suitable(*who, *id, task))
+            for who in state
+                .workers
+                .iter()
+                .map(|(who, _)| who)
+                .filter(|who| state.could_run_new_attempt(*who, *id, task))
             {
                 reviewed.insert(who);
                 // A stranded task may have avoided a worker that has failures.
@@ -92,16 +95,16 @@ impl Transition<'_> {
         if !task.stage.is_ready() || !task.has_lost || task.wanted == 0 || !has_attempt_left {
             return false;
         }
-        self.has_returned_worker(id, task)
+        self.could_earlier_worker_retry(id, task)
             && !self.awaits_running_copy(id, task)
             && !self.has_eligible_worker(id, &mut OrderedMap::new())
     }
 
     /// Whether a worker that has lost the task could compute it in a new attempt.
-    pub(super) fn has_returned_worker(&self, id: TaskId, task: &Task) -> bool {
-        task.votes
-            .seats()
-            .any(|(who, _)| self.state.may_still_run(who, id, task) && self.state.is_suitable(who, id, task))
+    pub(super) fn could_earlier_worker_retry(&self, id: TaskId, task: &Task) -> bool {
+        task.votes.seats().any(|(who, _)| {
+            self.state.may_still_run(who, id, task) && self.state.could_run_new_attempt(who, id, task)
+        })
     }
 
     pub(super) fn has_expired_copy(&self, task: &Task) -> bool {
@@ -138,11 +141,11 @@ impl Transition<'_> {
 
 impl State {
     pub(super) fn extra_attempts_for_losses(&self, id: TaskId) -> u32 {
-        LOSSES_MAX + self.unstarted_attempts(id) + self.extra_attempts_for_shutdowns(id)
+        LOSS_RETRIES_MAX + self.unstarted_attempts(id) + self.extra_attempts_for_shutdowns(id)
     }
 
     /// Whether a worker is registered, and could compute the task in a new attempt.
-    pub(in crate::hub) fn is_suitable(&self, who: Identity, id: TaskId, task: &Task) -> bool {
+    pub(in crate::hub) fn could_run_new_attempt(&self, who: Identity, id: TaskId, task: &Task) -> bool {
         let needs = &task.spec.needs;
         let cores = if self.extras.spans(id) { 1 } else { needs.cores };
         self.workers.worker(who).is_some_and(|worker| worker.could_provide_cores(needs, cores))

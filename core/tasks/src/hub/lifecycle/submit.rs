@@ -84,7 +84,7 @@ impl Transition<'_> {
         match phase {
             SubmitPhase::Admit => {
                 if let Some(failed) = self.rerun_predecessors(key, tasks.len())
-                    && let Some(reply) = self.reply_without_rerun(user, &failed)
+                    && let Some(reply) = self.refused_or_repeated_rerun_reply(user, &failed)
                 {
                     self.outputs.push(Output::Reply { command, reply });
                     return SubmitPhase::Done;

@@ -61,12 +61,12 @@ impl Transition<'_> {
 
     /// Applies the validation policy's verdict on a task, and updates its stage. If the task ends, also updates its dependents.
     pub(in crate::hub) fn apply_verdict(&mut self, id: TaskId) {
-        let cascade = self.apply_own_verdict(id);
+        let cascade = self.apply_verdict_without_cascading(id);
         self.run_cascade(cascade);
     }
 
     /// Applies the validation policy's verdict to this task alone. If the task ends, returns the cascade for its dependents.
-    pub(super) fn apply_own_verdict(&mut self, id: TaskId) -> Option<Cascade> {
+    pub(super) fn apply_verdict_without_cascading(&mut self, id: TaskId) -> Option<Cascade> {
         let task = self.state.tasks.get(&id).filter(|task| task.stage.is_ready())?;
         if task.has_lost {
             self.maybe_stranded.insert(id);
@@ -356,7 +356,7 @@ impl Transition<'_> {
             }
         }
         let Some(accepted) = task.votes.accepted() else {
-            return self.apply_own_verdict(assignment.task);
+            return self.apply_verdict_without_cascading(assignment.task);
         };
         self.update_trust(assignment.task, accepted);
         None
@@ -382,7 +382,7 @@ impl Transition<'_> {
         {
             self.available_workers.insert(assignment.worker);
             if was_sharing {
-                state.restart_shared_timeouts(assignment.worker);
+                state.restart_time_shared_timeouts(assignment.worker);
             }
         }
         Some(*assignment)

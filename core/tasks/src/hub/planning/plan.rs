@@ -31,7 +31,7 @@ pub const PLANNED_EDGES_MAX: usize = 20_000;
 pub const PLANNED_CORES_MAX: usize = 64;
 
 /// The number of tasks and edges that one step plans for up to [`WORKERS_PER_STEP`] workers. Each takes about a microsecond in all.
-const PLANNED_PER_STEP: usize = 1024;
+const TASKS_AND_EDGES_PER_STEP: usize = 1024;
 const WORKERS_PER_STEP: usize = 64;
 
 choice! {
@@ -60,7 +60,7 @@ pub(in crate::hub) struct PendingPlan {
 
 impl PendingPlan {
     pub(in crate::hub) fn step_budget(&self) -> usize {
-        (PLANNED_PER_STEP * WORKERS_PER_STEP).div_ceil(self.worker_ids.len().max(WORKERS_PER_STEP))
+        (TASKS_AND_EDGES_PER_STEP * WORKERS_PER_STEP).div_ceil(self.worker_ids.len().max(WORKERS_PER_STEP))
     }
 }
 

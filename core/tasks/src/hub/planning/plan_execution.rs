@@ -184,7 +184,7 @@ impl Transition<'_> {
         self.unbind_from_worker(id, place.worker);
         self.recall_copy(id, place.worker);
         self.update_queue_entry(id);
-        if self.rules.frees_planned_worker()
+        if self.rules.may_reuse_worker_of_abandoned_plan()
             && self.state.tasks.get(&id).is_some_and(|task| task.needs_workers)
         {
             // The task may have been queued for further copies, which this worker could not take until now.

@@ -213,7 +213,7 @@ impl Transition<'_> {
         let turns = &state.supplement.turns;
         for (_, id) in worker.line.iter().filter(|(_, id)| !turns.is_planned_on(*id, who)) {
             let task = &state.tasks[id];
-            let length = worker.compute_time(state.work_on(*id, who))
+            let length = worker.compute_time(state.work_at_unit_speed(*id, who))
                 + worker.transfer_time(state.missing_bytes(*id, task, who, self.rules));
             book(&task.spec.needs, Duration::ZERO, length);
         }

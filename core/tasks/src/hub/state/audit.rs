@@ -142,7 +142,7 @@ impl Hub {
             return Err(Breach::Stage(id));
         }
         let is_windowed = self.rules.hub.queue == QueuePolicy::Districloud;
-        let wants = task.missing_workers() > 0;
+        let wants = task.unfilled_copy_count() > 0;
         if is_queued && !wants || !is_windowed && wants != is_queued || wants != task.needs_workers {
             return Err(Breach::Queue(id));
         }

@@ -93,7 +93,7 @@ pub fn task_details(hub: &Hub, id: TaskId) -> Option<TaskDetails> {
     let copies = task.copies.iter().filter_map(|copy| state.copies.get(copy));
     Some(TaskDetails {
         workers: copies.filter(|it| it.slot == CopyState::Live).map(|it| it.worker).collect(),
-        warning: state.warning_of(id, task),
+        warning: state.overlapping_runs_warning(id, task),
         call: Arc::clone(&task.spec.call),
         run: state.trails.get(&id).and_then(|trail| trail.last_run),
         rerun: state.rerun_chain(id).skip(1).last(),

@@ -7,7 +7,7 @@ use super::{CopyState, Task};
 use crate::hub::Hub;
 use crate::hub::entry::{Output, TaskId};
 use crate::hub::lifecycle::stage::TaskStage;
-use crate::hub::lifecycle::stranded_tasks::LOSSES_MAX;
+use crate::hub::lifecycle::stranded_tasks::LOSS_RETRIES_MAX;
 use crate::trust::{Identity, Seat};
 
 /// The maximum number of copies and waiting tasks of a worker for which the assertions add up its reservations.
@@ -70,7 +70,7 @@ impl Hub {
         debug_assert!(task.stage.is_final() || lane.is_some(), "{id:?} is open without a lane");
         debug_assert!(task.stage.is_ready() || task.wanted == 0, "{id:?} cannot run, and wants workers");
         debug_assert!(
-            task.attempt - self.state.free_attempts(id) <= task.spec.retries.saturating_add(LOSSES_MAX),
+            task.attempt - self.state.free_attempts(id) <= task.spec.retries.saturating_add(LOSS_RETRIES_MAX),
             "{id:?} has too many attempts"
         );
         match task.stage {

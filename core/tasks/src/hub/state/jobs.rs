@@ -95,7 +95,7 @@ impl Jobs {
     }
 
     /// The number of a task's job, which is the id of the job's first task.
-    pub(in crate::hub) fn number_of(&self, id: TaskId) -> TaskId {
+    pub(in crate::hub) fn job_id_of(&self, id: TaskId) -> TaskId {
         self.find(id.original()).map_or(id, |(_, job)| job.first)
     }
 

@@ -312,7 +312,7 @@ impl State {
     }
 
     /// The work of a task on this worker, at speed 1. If a profile gives the run time there, the work is derived from that time.
-    pub(super) fn work_on(&self, id: TaskId, who: Identity) -> Duration {
+    pub(super) fn work_at_unit_speed(&self, id: TaskId, who: Identity) -> Duration {
         let work = self.tasks.get(&id).map_or(Duration::ZERO, |task| task.spec.work);
         let time = self.extras.profiles.get(&id).and_then(|profile| profile.time_on(who));
         match (time, self.workers.worker(who)) {

@@ -83,12 +83,12 @@ impl PackedTasks {
 impl<'a> MaybePacked<'a, Task> {
     /// The task as a value. A packed one is decoded for the caller, and not cached.
     pub(in crate::hub) fn load(self) -> Cow<'a, Task> {
-        const OWN_ENCODING: &str = "a hub can read what it has encoded";
+        const DECODE_EXPECT_MESSAGE: &str = "a hub can read what it has encoded";
         match self {
             Self::Value(task) => Cow::Borrowed(task),
             Self::Packed { value, history } => {
-                let history = postcard::from_bytes(history).expect(OWN_ENCODING);
-                Cow::Owned(Task { history, ..postcard::from_bytes(value).expect(OWN_ENCODING) })
+                let history = postcard::from_bytes(history).expect(DECODE_EXPECT_MESSAGE);
+                Cow::Owned(Task { history, ..postcard::from_bytes(value).expect(DECODE_EXPECT_MESSAGE) })
             }
         }
     }

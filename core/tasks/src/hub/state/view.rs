@@ -195,7 +195,7 @@ impl Hub {
     }
 
     /// Whether a worker is registered, and `running` lists in ascending order just the copies that it should have, all under a lease.
-    pub(crate) fn is_up_to_date(&self, who: Identity, running: &[CopyId]) -> bool {
+    pub(crate) fn has_exactly_these_leases(&self, who: Identity, running: &[CopyId]) -> bool {
         let is_leased = |copy| {
             self.state.copies.get(copy).is_some_and(|it| it.worker == who && it.slot == CopyState::Live)
         };

@@ -42,8 +42,11 @@ impl State {
                 unblocked(format!("its run at a worker that is away: {workers}{}", error_suffix(task)))
             }
             TaskStage::Queued => {
-                let mut suitable =
-                    self.workers.iter().map(|(who, _)| who).filter(|who| self.is_suitable(*who, id, task));
+                let mut suitable = self
+                    .workers
+                    .iter()
+                    .map(|(who, _)| who)
+                    .filter(|who| self.could_run_new_attempt(*who, id, task));
                 if suitable.all(|who| self.is_excluded(who, id)) {
                     Some(Wait {
                         what: self.describe_missing_worker(id, task) + &error_suffix(task),

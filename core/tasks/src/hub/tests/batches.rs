@@ -310,7 +310,7 @@ fn a_program_that_fails_beside_its_replacement_gets_no_third_run() {
     bench.array(1, 0);
     bench.cut_off(1);
     bench.reconnect(1);
-    assert_eq!([1, 2].map(|worker| bench.hub.is_replaced(bench.copy(worker, 0).unwrap())), [true, false]);
+    assert_eq!([1, 2].map(|worker| bench.hub.is_superseded(bench.copy(worker, 0).unwrap())), [true, false]);
     bench.outcome(bench.copy(1, 0).unwrap(), exit_code());
     assert_eq!(bench.stage(0), TaskStage::Running);
     bench.leave(2);
@@ -384,7 +384,7 @@ fn a_task_that_crashes_its_workers_does_not_wait_for_a_removed_one() {
     let mut bench = Bench::farm(&deployed(), 2);
     bench.leave(2);
     bench.array(1, 0);
-    for _ in 0..=LOSSES_MAX {
+    for _ in 0..=LOSS_RETRIES_MAX {
         bench.boot(1);
         bench.pass(SECOND);
     }

@@ -293,8 +293,8 @@ proptest! {
     fn a_loaded_copy_keeps_equal_pages_across_switches_of_the_decisions(
         (parameters, validation) in parameters(),
         deeds in deeds(),
-        switches in prop::collection::vec((any::<prop::sample::Index>(), 0..=super::rules::DECISIONS), 1..4),
-        first in 0..=super::rules::DECISIONS,
+        switches in prop::collection::vec((any::<prop::sample::Index>(), 0..=super::rules::LATEST_DECISIONS_VERSION), 1..4),
+        first in 0..=super::rules::LATEST_DECISIONS_VERSION,
     ) {
         let logged = |decisions| {
             let mut rules = Arc::unwrap_or_clone(rules(&parameters, validation));

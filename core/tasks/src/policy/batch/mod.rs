@@ -207,7 +207,7 @@ impl<'a> Batch<'a> {
     }
 
     fn may_lead(&self, task: usize, worker: usize) -> bool {
-        self.source.is_suitable(task, worker) && !self.source.has_had(task, worker)
+        self.source.is_suitable(task, worker) && !self.source.is_excluded_from_worker(task, worker)
     }
 
     /// The time that a task is expected to take on a worker, with the transfer of its data. It rests on the estimate of the user

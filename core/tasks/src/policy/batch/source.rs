@@ -35,7 +35,7 @@ pub(crate) trait Source {
     /// Whether a worker could give a core to a task.
     fn is_suitable(&self, task: usize, worker: usize) -> bool;
     /// Whether a worker has or had a copy of the task in this attempt, or will get one.
-    fn has_had(&self, task: usize, worker: usize) -> bool;
+    fn is_excluded_from_worker(&self, task: usize, worker: usize) -> bool;
     fn run_time(&self, task: usize, worker: usize) -> Duration;
 }
 
@@ -106,7 +106,7 @@ impl Source for Records {
             && task.tags.iter().all(|tag| worker.tags.contains(tag))
     }
 
-    fn has_had(&self, _: usize, _: usize) -> bool {
+    fn is_excluded_from_worker(&self, _: usize, _: usize) -> bool {
         false
     }
 

@@ -293,11 +293,11 @@ fn only_a_hub_with_the_same_policies_reads_a_deployed_log() {
     second.version += 1;
     let writer = deployed(first);
     let hub = Hub::new(Arc::new(writer.clone()));
-    assert!(!writer.has_other_policies(&paged(&hub).rules().event()));
+    assert!(!writer.differs_in_policies(&paged(&hub).rules().event()));
 
     let page = |place: &[u8]| hub.page(place, || hub.rest(&()));
     for reader in [Rules::clone(&built_in), deployed(second)] {
-        assert!(reader.has_other_policies(&writer.event()) && writer.has_other_policies(&reader.event()));
+        assert!(reader.differs_in_policies(&writer.event()) && writer.differs_in_policies(&reader.event()));
         let mut loader = HubLoader::with_policies_of(&reader);
         let mut pages = std::iter::successors(Some(page(&[])), |last| last.next.as_deref().map(page));
         assert!(pages.any(|page| loader.load::<()>(&page.bytes).is_err()));

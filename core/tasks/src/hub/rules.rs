@@ -156,16 +156,11 @@ impl Parameters {
 /// - 10: the jobs of version 9 are dropped. Graceful shutdowns of workers have a limit of their own. Only compared programs are judged.
 ///   Policies that balance load draw among ties. In a simulation, lost results are computed again, and uploads occupy no capacity.
 pub(super) const LATEST_DECISIONS_VERSION: u32 = 10;
-/// The decisions of hubs that speak version 8 of the protocol.
 const PROTOCOL_8_DECISIONS_VERSION: u32 = 9;
-/// The decisions of hubs that speak version 7 of the protocol. A program that drives a [`Hub`](super::Hub) directly uses them too, because
-/// its workers expect only copies for which they have free capacity.
+/// Also for a program that drives a [`Hub`](super::Hub) directly: its workers expect only copies for which they have free capacity.
 const PROTOCOL_7_DECISIONS_VERSION: u32 = 8;
-/// The decisions of hubs that speak version 6 of the protocol.
 const PROTOCOL_6_DECISIONS_VERSION: u32 = 7;
-/// The decisions of hubs that speak version 5 of the protocol.
 const PROTOCOL_5_DECISIONS_VERSION: u32 = 6;
-/// The decisions of hubs that speak version 4 of the protocol.
 const PROTOCOL_4_DECISIONS_VERSION: u32 = 5;
 /// The latest version of the decisions that all supported releases know. They would treat a later version like this one, and diverge.
 const COMPATIBLE_DECISIONS_VERSION: u32 = 4;
@@ -350,7 +345,6 @@ impl Rules {
         self.decisions >= 3
     }
 
-    /// Whether a task that leaves its plan before its turn may go to the planned worker at once.
     pub(super) const fn may_reuse_worker_of_abandoned_plan(&self) -> bool {
         self.decisions >= 4
     }

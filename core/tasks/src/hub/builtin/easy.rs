@@ -113,8 +113,7 @@ impl Transition<'_> {
         self.state.extras.ends.insert(CopyId(self.state.next_copy), end);
     }
 
-    /// Reserves the earliest time at which there is capacity for a task, if all copies end when they should. `None` if no worker could take
-    /// the task, or all of them together are too small.
+    /// Computes when a task first fits, if all copies end on time. `None` if no worker could take it, or all together are too small.
     pub(in crate::hub) fn earliest_reservation(&self, id: TaskId) -> Option<Reservation> {
         let state = &*self.state;
         let task = state.tasks.get(&id)?;

@@ -22,7 +22,6 @@ impl Transition<'_> {
         task.spec.validation.is_none() && self.custom.as_ref().is_some_and(|custom| custom.trust.is_some())
     }
 
-    /// Whether spot-checks for its voters may decide a task.
     pub(in crate::hub) fn can_spot_checks_decide(&self, task: &Task) -> bool {
         match &self.custom {
             Some(custom) if self.has_custom_trust(task) => custom.checks_voters,

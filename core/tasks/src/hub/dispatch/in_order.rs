@@ -21,7 +21,6 @@ use crate::hub::state::Task;
 use crate::hub::state::workers::Worker;
 use crate::trust::Identity;
 
-/// The maximum number of tasks that one scan leaves waiting, before it defers the rest of the queue.
 const SKIPPED_TASKS_PER_SCAN_MAX: usize = 10_000;
 /// The maximum number of consecutive tasks of a sub-queue that fit a free worker but do not start. The rest of that sub-queue then waits.
 /// The limit does not apply under `easy`, where a short task may follow any number of longer ones.

@@ -78,7 +78,6 @@ impl Transition<'_> {
         is_simulated.then(|| worker.compute_time(self.state.work_at_unit_speed(id, who)))
     }
 
-    /// The work that keeps the computing worker busy until the slowest of the chosen parts is done.
     pub(super) fn work_until_slowest_part_ends(&self, id: TaskId, lead: Identity) -> Duration {
         if let Some(slowest) =
             self.spanned_cores.iter().filter_map(|(who, _)| self.part_compute_time(id, *who)).max()

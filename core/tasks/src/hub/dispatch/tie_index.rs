@@ -80,7 +80,6 @@ impl TieIndex {
         if child == ROOT { LowestScore::default() } else { self.nodes[child].best }
     }
 
-    /// The number of workers with the lowest score.
     pub(super) fn lowest_score_count(&self) -> u32 {
         self.nodes[ROOT].best.count
     }

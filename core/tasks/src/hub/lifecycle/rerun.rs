@@ -146,7 +146,6 @@ impl Transition<'_> {
         (self.rules.tracks_incidents() && failed.len() == count).then_some(failed)
     }
 
-    /// The reply to a rerun that must create no tasks: a refusal, or the earlier reply if the request is repeated.
     pub(super) fn refused_or_repeated_rerun_reply(&self, user: UserId, failed: &[TaskId]) -> Option<Reply> {
         let runs = RerunCheck { state: self.state, rules: self.rules };
         let successor =

@@ -144,7 +144,6 @@ impl State {
         LOSS_RETRIES_MAX + self.unstarted_attempts(id) + self.extra_attempts_for_shutdowns(id)
     }
 
-    /// Whether a worker is registered, and could compute the task in a new attempt.
     pub(in crate::hub) fn could_run_new_attempt(&self, who: Identity, id: TaskId, task: &Task) -> bool {
         let needs = &task.spec.needs;
         let cores = if self.extras.spans(id) { 1 } else { needs.cores };

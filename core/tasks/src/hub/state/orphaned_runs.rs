@@ -85,14 +85,12 @@ impl State {
         })
     }
 
-    /// Whether a connected worker has a run of the task that may still have side effects.
     pub(in crate::hub) fn has_connected_run_with_side_effects(&self, id: TaskId, task: &Task) -> bool {
         let is_live = |copy: &CopyId| self.copies.get(copy).is_some_and(|it| it.slot == CopyState::Live);
         task.copies.iter().any(|copy| is_live(copy) && self.has_side_effects(*copy))
             || self.strays.of_task(id).any(|stray| stray.state == OrphanState::Connected)
     }
 
-    /// A warning for the user if overlapping or unfinished runs may have changed the files of a task.
     pub(super) fn overlapping_runs_warning(&self, id: TaskId, task: &Task) -> Option<String> {
         let overlapped = self.strays.overlapped.get(&id).into_iter().flatten().map(|run| run.worker);
         let overlap = worker_names(overlapped).map(|workers| {

@@ -27,12 +27,15 @@ fn a_loop_without_end_burns_its_fuel() {
     }
 }
 
-/// The interpreter panics on it.
+/// wasmi 2.0.0 panics on it.
 #[test]
 fn code_without_functions_is_no_module() {
     let bytes = b"\0asm\x01\0\0\0\x0a\x80\x08\0";
     let failure = within(Limits::default(), bytes, b"");
-    assert_eq!(failure, Err(ComputeError::Invalid("the interpreter cannot read it".into())));
+    assert_eq!(
+        failure,
+        Err(ComputeError::Invalid("trailing bytes at end of section (at offset 0xc)".into()))
+    );
 }
 
 #[test]

@@ -80,25 +80,27 @@ fn results_with_thinned_samples_give_a_report() {
 
 #[test]
 fn results_of_format_6_give_the_same_figures_and_their_cache_is_not_reused() {
-    let fixture = with("7af6e75", "results");
-    let computed = ["results/summary.csv", "results/differences.csv"];
-    let before = computed.map(|file| fixture.read(file));
-    for file in computed {
-        fs::remove_file(fixture.path(file)).unwrap();
+    for release in ["7af6e75", "9be9eca"] {
+        let fixture = with(release, "results");
+        let computed = ["results/summary.csv", "results/differences.csv"];
+        let before = computed.map(|file| fixture.read(file));
+        for file in computed {
+            fs::remove_file(fixture.path(file)).unwrap();
+        }
+        let told = fixture.seedbed(["report", "results"]);
+        assert_eq!(told.code, 0, "{told:?}");
+        assert_eq!(computed.map(|file| fixture.read(file)), before);
+        let told = fixture.seedbed(["run", "results/scenario.toml", "--reuse", "results", "--out", "again"]);
+        assert!(told.code == 0 && format!("{told:?}").contains("another build"), "{told:?}");
+        assert_eq!(fixture.table("again/runs.csv").len(), 6);
     }
-    let told = fixture.seedbed(["report", "results"]);
-    assert_eq!(told.code, 0, "{told:?}");
-    assert_eq!(computed.map(|file| fixture.read(file)), before);
-    let told = fixture.seedbed(["run", "results/scenario.toml", "--reuse", "results", "--out", "again"]);
-    assert!(told.code == 0 && format!("{told:?}").contains("another build"), "{told:?}");
-    assert_eq!(fixture.table("again/runs.csv").len(), 6);
 }
 
 #[test]
 fn a_journal_has_all_its_whole_runs() {
     let fixture = Fixture::new("released-journal");
     let path = fixture.path("runs.journal");
-    for (release, whole_runs) in [("87fa4c3", 9), ("e589482", 8)] {
+    for (release, whole_runs) in [("87fa4c3", 9), ("e589482", 8), ("9be9eca", 9)] {
         fs::copy(Path::new(STORED).join(release).join("runs.journal"), &path).unwrap();
         let (journal, runs) = Journal::resume(&path).unwrap();
         journal.finish().unwrap();
@@ -113,6 +115,14 @@ fn findings_show_their_bugs() {
         let told = fixture.seedbed(["replay", &format!("found/votes-{check}{suffix}.toml"), "--seed", "0"]);
         assert!(told.code == 1 && told.out.contains(&format!("✗ {check}")), "{told:?}");
     }
+}
+
+/// The finding loses the second `Push`. The first is an `Announcement`, which 9be9eca counts under both kinds.
+#[test]
+fn a_finding_counts_messages_as_its_release_did() {
+    let fixture = with("9be9eca", "found");
+    let told = fixture.seedbed(["replay", "found/pushes-eventually-converged.toml", "--seed", "0"]);
+    assert!(told.code == 1 && told.out.contains("✗ eventually converged"), "{told:?}");
 }
 
 #[cfg(feature = "real")]
@@ -158,5 +168,31 @@ fn recorded_replicas_merge_by_the_rules_of_their_release() {
     let told = with("7af6e75", "documents").seedbed(["replay", "documents"]);
     for part in ["identical 139/139", "identical 99/99", "identical 96/96", "266 matched"] {
         assert!(told.code == 0 && told.out.contains(part), "{part}: {told:?}");
+    }
+}
+
+#[cfg(feature = "real")]
+#[test]
+fn recorded_cores_with_disguised_messages_and_entries_do_the_same_again() {
+    let fixture = Fixture::new("released-9be9eca-recordings");
+    let archive = Path::new(STORED).join("9be9eca/recordings.tar.xz");
+    let tar =
+        std::process::Command::new("tar").arg("-xJf").arg(archive).arg("-C").arg(fixture.path("")).status();
+    assert!(tar.expect("tar runs").success());
+    let recordings: [(&str, &[u32], u32); 7] = [
+        ("tasks", &[141, 28, 12, 42], 65),
+        ("documents", &[59, 52, 56, 34, 48, 56], 214),
+        ("files", &[191, 400, 200, 217], 569),
+        ("workflow", &[210, 111, 12, 8, 85, 64], 289),
+        ("offloading", &[283, 41, 72, 15, 36, 108, 44], 314),
+        ("slow-documents", &[112, 92, 101], 120),
+        ("slow-files", &[294, 278, 608], 624),
+    ];
+    for (folder, steps_of_lives, messages) in recordings {
+        let told = fixture.seedbed(["replay", folder]);
+        let lives = steps_of_lives.iter().map(|steps| format!("identical {steps}/{steps}"));
+        for part in lives.chain([format!("{messages} matched")]) {
+            assert!(told.code == 0 && told.out.contains(&part), "{folder}, {part}: {told:?}");
+        }
     }
 }

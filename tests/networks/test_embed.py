@@ -11,7 +11,7 @@ import pytest
 from deployment import FIRST_PORT, empty, wait_for
 
 SOURCES = pathlib.Path(__file__).parents[2] / "real/embed/examples"
-STORED = pathlib.Path(__file__).parents[1] / "stored/e589482/embedded.tar.xz"
+STORED = pathlib.Path(__file__).parents[1] / "stored"
 
 
 @pytest.fixture
@@ -129,15 +129,16 @@ def test_commands_work_with_an_embedded_node_and_never_stop_it(site):
     wait_for_notes(restored, "milk", "tea")
 
 
-def test_the_stored_nodes_of_e589482_keep_their_notes_and_tokens(site):
-    with tarfile.open(STORED) as archive:
+@pytest.mark.parametrize(("release", "notes", "leader"), [("e589482", "desk", "voter/n0"), ("9be9eca", "notes/n0", "leader/n0")])
+def test_stored_nodes_keep_their_notes_and_tokens(site, release, notes, leader):
+    with tarfile.open(STORED / release / "embedded.tar.xz") as archive:
         archive.extractall(site.folder, filter="tar")
     for file in site.folder.rglob("NODE.toml"):
         file.write_text(file.read_text().replace("127.0.0.1", site.host))
-    desk = site.add("desk", relayed=False)
+    desk = site.add(notes, relayed=False)
     embed(desk, "notes", "tea")
     wait_for_notes(desk, "buy milk", "call Anna", "tea")
-    voter = site.add("voter/n0", relayed=False)
+    voter = site.add(leader, relayed=False)
     embed(voter, "leader")
     # An empty store would begin with 3, as the stored one did.
     assert next_leader([voter], 0)[1] > 3

@@ -2,6 +2,7 @@
 
 #![cfg(unix)]
 
+mod disguises;
 mod faults;
 mod log;
 mod released;

@@ -3,6 +3,7 @@
 #![expect(clippy::disallowed_methods, reason = "files stand beside the project, not in a scenario's folder")]
 
 mod damage;
+mod generations;
 mod released;
 mod standard;
 mod workflows;

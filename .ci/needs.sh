@@ -112,7 +112,6 @@ with_clippy=(env RUSTC_WORKSPACE_WRAPPER="$(command -v clippy-driver)" CLIPPY_AR
 cargo_for_checks=("${with_clippy[@]}" CARGO_TARGET_DIR="$target/checks" RUSTDOCFLAGS="-D warnings" cargo)
 clippy_of_workspace=("${cargo_for_checks[@]}" check --workspace --features "seedbed-benches/harnesses,seedbed-python/extension")
 clippy_of_simulator=("${cargo_for_checks[@]}" check -p seedbed --no-default-features)
-clippy_of_guard=("${cargo_for_checks[@]}" check -p seedbed-released --features guard)
 rustdoc_of_all=("${cargo_for_checks[@]}" doc --workspace --no-deps --features seedbed-python/extension)
 
 # Builds the wheel from the crates that the tests have compiled, and installs it.

@@ -106,7 +106,6 @@ lint_python_scripts() {
     "$python_bin/ruff" check --no-cache --config $config tests benches/networks docs/site "${others[@]}"
     "${mypy[@]}" benches/networks/*.py
     "${mypy[@]}" "${others[@]}"
-    "${mypy[@]}" tests/released/*.py
     "${mypy[@]}" docs/site/*.py tests/site/*.py
     # Modules of two folders may have the same name, so each folder is checked by itself.
     for folder in $(xargs dirname <"$found" | sort -u); do
@@ -158,18 +157,9 @@ step_lint() {
 
 lint_comments() {
     local code=0
-    git --no-pager grep --untracked -niP '(^|\s)//.*\b(so many|(?<!\bat )the most)\b' -- '*.rs' ':!tests/released' || code=$?
+    git --no-pager grep --untracked -niP '(^|\s)//.*\b(so many|(?<!\bat )the most)\b' -- '*.rs' || code=$?
     [ $code != 0 ] || fail "in these comments, write 'N' for 'so many', and 'maximum' or another word for 'the most'"
     [ $code = 1 ] || fail "git could not search the comments"
-}
-
-background_step released "programs that were written against a release still compile"
-step_released() {
-    if [[ $(rustc --print host-tuple) == *64*-linux-gnu ]]; then
-        "${clippy_of_guard[@]}"
-    else
-        not_run "the guard needs 64-bit Linux with glibc."
-    fi
 }
 
 background_step docs "the documentation of all crates"

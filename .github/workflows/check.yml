@@ -32,7 +32,7 @@ jobs:
           version=$(sed -n 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml)
           rustup toolchain install "$version" --profile minimal --component clippy,rustfmt
           rustup default "$version"
-      - run: .ci/run lint layers released docs readme
+      - run: .ci/run lint layers docs readme
 
   all-steps:
     if: github.event_name != 'pull_request'

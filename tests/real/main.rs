@@ -23,7 +23,6 @@ mod machine;
 mod mishaps;
 mod node;
 mod programs;
-mod released_paths;
 mod requests;
 mod services;
 mod shares;

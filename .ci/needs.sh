@@ -68,7 +68,7 @@ need_python_tools() {
     touch "$scratch/has-python-tools"
 }
 
-# All programs in $target/debug, and $seedbed.
+# All programs in $target/debug, and $seedbed. $scratch/libraries names the files that they are made of.
 need_programs() {
     [ ! -e "$scratch/has-programs" ] || return 0
     local file
@@ -77,7 +77,8 @@ need_programs() {
     for file in examples/*.rs; do
         examples+=(--example "$(basename "$file" .rs)")
     done
-    cargo build --workspace --features seedbed-benches/harnesses --bins "${examples[@]}"
+    cargo build --workspace --features seedbed-benches/harnesses --bins "${examples[@]}" \
+        --message-format json-render-diagnostics >"$scratch/libraries"
     [ "$profile" = debug ] || cargo build --release -p seedbed -p seedbed-embed --bins "${embedding[@]}"
     touch "$scratch/has-programs"
 }

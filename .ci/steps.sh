@@ -280,21 +280,28 @@ step_oracles() {
 background_step examples "a protocol in its own crate, the textbook, the small examples and the kernel's harness"
 step_examples() {
     need_programs
-    local program scenario workload
-    "$target/debug/rumour" list rumour
-    "$target/debug/rumour" run examples/rumour/rumour.toml --quick --out "$scratch/rumour"
-    for scenario in examples/textbook/*.toml; do
-        [ "$(basename "$scenario")" != Cargo.toml ] || continue
-        "$target/debug/textbook" run "$scenario" --quick --out "$scratch/textbook/$(basename "$scenario" .toml)"
-    done
-    # This example is a whole command line, which the step cloud runs as a cloud.
-    "$target/debug/examples/own_service" list sum
-    for program in examples/*.rs; do
-        [ "$program" != examples/own_service.rs ] || continue
-        "$target/debug/examples/$(basename "$program" .rs)"
-    done
+    local workload
+    run_examples examples "$target/debug"
     for workload in pingpong phold gossip idle; do
         "$target/debug/examples/kernel_harness" "$workload" 100 10000
+    done
+}
+
+# run_examples SOURCES PROGRAMS: runs the examples in the first folder, whose programs are in the second.
+run_examples() {
+    local name file
+    local results=$scratch/results-of-$running
+    "$2/rumour" list rumour
+    "$2/rumour" run "$1/rumour/rumour.toml" --quick --out "$results/rumour"
+    for file in "$1"/textbook/*.toml; do
+        name=$(basename "$file" .toml)
+        [ "$name" = Cargo ] || "$2/textbook" run "$file" --quick --out "$results/textbook/$name"
+    done
+    # This example is a whole command line, which the step cloud runs as a cloud.
+    "$2/examples/own_service" list sum
+    for file in "$1"/*.rs; do
+        name=$(basename "$file" .rs)
+        [ "$name" = own_service ] || "$2/examples/$name"
     done
 }
 
@@ -624,6 +631,9 @@ step_projects() {
     python3 tests/tutorial/projects.py "$python_bin/seedbed" python
     "${outside_builds[@]}" python3 tests/tutorial/projects.py "$seedbed" rust
 }
+
+step released "the templates and examples of the previous release, with their tests"
+# Its functions are in released.sh.
 
 step thesis "the chapter of examples/thesis, and result folders in one LaTeX document"
 step_thesis() {

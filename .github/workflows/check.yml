@@ -41,6 +41,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
+          # The step `released` needs the commit of the previous release.
           fetch-depth: 0
       - uses: actions/setup-python@v6
         with:

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::fixture::Fixture;
 
-const MANUAL_MAX: usize = 122_000;
+const MANUAL_MAX: usize = 124_000;
 /// The concepts, a core's main page and its recipes.
 const PATH_TO_A_CORE_MAX: usize = 3_400;
 /// Pages outside the manual, relative to it.

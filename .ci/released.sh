@@ -65,7 +65,7 @@ test_released_rust_examples() {
 compile_single_files() {
     local name file
     local crates=()
-    for name in seedbed serde; do
+    for name in anyhow seedbed serde; do
         while read -r file; do
             crates+=(--extern "$name=$file")
         done < <(grep -oP "[^\"]+/lib$name(-\w+)?\.(rlib|rmeta)(?=\")" "$scratch/libraries")

@@ -169,6 +169,8 @@ struct Cluster {
     folder: PathBuf,
     up: Child,
     apis: Vec<String>,
+    /// The header `Authorization` of every request.
+    authorization: String,
     agent: Agent,
     told: Receiver<Told>,
     signals: Signals,
@@ -202,11 +204,15 @@ impl Cluster {
         };
         let agent = Agent::config_builder().proxy(None).timeout_connect(Some(LIMIT)).build().into();
         let (said, told) = channel();
-        let mut cluster = Self { folder, up, apis: Vec::new(), agent, told, signals };
+        let mut cluster =
+            Self { folder, up, apis: Vec::new(), authorization: String::new(), agent, told, signals };
         cluster.find_apis()?;
+        let token = fs::read_to_string(cluster.folder.join("nodes/token"))?;
+        cluster.authorization = format!("Bearer {}", token.trim());
         for (node, api) in (0..).zip(cluster.apis.clone()) {
             let (said, agent) = (said.clone(), cluster.agent.clone());
-            thread::spawn(move || listen(node, &api, &agent, &said));
+            let authorization = cluster.authorization.clone();
+            thread::spawn(move || listen(node, &api, &authorization, &agent, &said));
         }
         Ok(cluster)
     }
@@ -255,7 +261,8 @@ impl Cluster {
 
     fn status(&self, node: usize) -> Option<Value> {
         let url = format!("http://{}/api/v1/status", self.apis[node]);
-        let text = self.agent.get(url).call().ok()?.body_mut().read_to_string().ok()?;
+        let request = self.agent.get(url).header("Authorization", &self.authorization);
+        let text = request.call().ok()?.body_mut().read_to_string().ok()?;
         serde_json::from_str(&text).ok()
     }
 
@@ -274,11 +281,11 @@ impl Cluster {
 
     /// Small messages and blobs that all nodes have taken.
     fn taken(&self) -> Fallible<[u64; 2]> {
-        let (mut taken, token) = ([0; 2], fs::read_to_string(self.folder.join("nodes/token"))?);
+        let mut taken = [0; 2];
         for node in 0..self.apis.len() {
             let request = self.agent.post(format!("http://{}/api/v1/commands", self.apis[node]));
             let request = request.header("Content-Type", "application/json");
-            let request = request.header("Authorization", format!("Bearer {}", token.trim()));
+            let request = request.header("Authorization", &self.authorization);
             let text = request.send("null")?.body_mut().read_to_string()?;
             let counts: [u64; 2] = serde_json::from_str(&text)?;
             taken.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
@@ -309,9 +316,10 @@ impl Drop for Cluster {
 }
 
 /// Passes on what a node tells, in all its lives.
-fn listen(node: u32, api: &str, agent: &Agent, said: &Sender<Told>) {
+fn listen(node: u32, api: &str, authorization: &str, agent: &Agent, said: &Sender<Told>) {
     loop {
-        let stream = agent.get(format!("http://{api}/api/v1/events")).call();
+        let request = agent.get(format!("http://{api}/api/v1/events"));
+        let stream = request.header("Authorization", authorization).call();
         let lines =
             stream.into_iter().flat_map(|answer| BufReader::new(answer.into_body().into_reader()).lines());
         for line in lines.map_while(Result::ok) {

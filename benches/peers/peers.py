@@ -130,7 +130,7 @@ class Seedbed:
 
     def status(self, node: int) -> Any:
         try:
-            return ask(self.nodes[node].port, "GET", "/api/v1/status")[1]
+            return ask(self.nodes[node].port, "GET", "/api/v1/status", token=self.token)[1]
         except OSError:
             return {}
 
@@ -149,6 +149,6 @@ class Seedbed:
     def size(self, node: int, number: int) -> int:
         """Bytes of a document as its writer sent it: `id` in load.rs says what it is called."""
         name = f"019a0000-{number >> 48:04x}-7000-8000-{number & 0xffff_ffff_ffff:012x}"
-        _, document = ask(self.nodes[node].port, "GET", f"/api/v1/collections/load/documents/{name}")
+        _, document = ask(self.nodes[node].port, "GET", f"/api/v1/collections/load/documents/{name}", token=self.token)
         document.pop("_id")
         return len(json.dumps(document, separators=(",", ":")))

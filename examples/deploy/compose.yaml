@@ -1,7 +1,7 @@
 # Three nodes of a cluster, in containers on this machine. First make their keys and files, for the first three nodes
 # of a cluster file (from the root of the repository):
 #
-#   target/release/seedbed up scenarios/clusters/elections.toml --set nodes=3 --set private_reads=true --dir examples/deploy/cluster --detach
+#   target/release/seedbed up scenarios/clusters/elections.toml --set nodes=3 --dir examples/deploy/cluster --detach
 #   target/release/seedbed down --dir examples/deploy/cluster
 #   env UID=$(id -u) GID=$(id -g) docker compose -f examples/deploy/compose.yaml up --build
 #

@@ -149,7 +149,7 @@ def test_secrets_stay_private_and_finished_runs_are_kept(lab):
             # The first run may end meanwhile.
             with contextlib.suppress(FileNotFoundError):
                 mode, file, token = folder.stat().st_mode, (folder / "NODE.toml").read_text(), (folder / "token").read_text()
-                assert stat.S_IMODE(mode) == 0o700 and "private_reads = true" in file
+                assert stat.S_IMODE(mode) == 0o700 and "private_reads = false" not in file
                 tokens.add(token)
         assert not any(token in str(lab.processes()) for token in tokens)
         os.killpg(command.pid, signal.SIGINT)
@@ -183,7 +183,7 @@ def test_no_process_outlives_an_interrupted_command(lab, seed):
 
 
 def test_the_folders_of_up_only_work_wherever_they_are_copied(lab):
-    lab.write("trio.toml", 'protocol = "kv"\nprivate_reads = true\n' + node_tables(*['launcher = ["false"]'] * 3))
+    lab.write("trio.toml", 'protocol = "kv"\n' + node_tables(*['launcher = ["false"]'] * 3))
     assert "--only" in lab.seedbed("up", "trio.toml", code=2)
     apis = [line.split()[1] for line in lab.seedbed("up", "trio.toml", "--only", "--dir", "home").splitlines() if "NODE" in line]
     for number in range(3):

@@ -121,6 +121,7 @@ class Seedbed(System):
         call(self.program, "down", CLUSTER, "--dir", self.home)
         self.ports = [int(port) for port in re.findall(r"http://\S+:(\d+)", said)]
         self.words = ["--token-file", self.home / "token"]
+        self.token = (self.home / "token").read_text().strip()
         self.nodes = [self.start(node) for node in range(NODES)]
 
     def start(self, node: int) -> Process:
@@ -132,10 +133,9 @@ class Seedbed(System):
         leader = leaders.pop()
         return int(leader[1:]) if not leaders and leader and leader != "none" else None
 
-    @staticmethod
-    def told(port: int) -> str | None:
+    def told(self, port: int) -> str | None:
         try:
-            _, status = ask(port, "GET", "/api/v1/status")
+            _, status = ask(port, "GET", "/api/v1/status", token=self.token)
         except OSError:
             return None
         leader = status.get("facts", {}).get("leader") if isinstance(status, dict) else None

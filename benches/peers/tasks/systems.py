@@ -9,6 +9,7 @@ import shutil
 import signal
 import tempfile
 import time
+from typing import Any
 
 from bed import ALLOCATOR, HOST, ROOT, Environment, Missing, Process, Processes, Program, ask, call, free_port, listens, wait_for
 
@@ -243,10 +244,14 @@ class Seedbed(System):
     def ask(self, operation: str, tasks: int) -> Seen:
         return self.in_rust("seedbed", operation, tasks, "--token-file", self.home / "token")
 
+    def get(self, route: str, port: int | None = None) -> tuple[int, Any]:
+        """Reads below /api/v1, by default at the hub that gets the tasks."""
+        return ask(port or self.port, "GET", f"/api/v1/{route}", token=self.token)
+
     def workers(self) -> int:
         """How many the hub knows of."""
         try:
-            status, said = ask(self.port, "GET", "/api/v1/workers")
+            status, said = self.get("workers")
         except OSError:
             return 0
         return sum(worker["is_there"] for worker in said["workers"]) if status == 200 else 0
@@ -263,11 +268,11 @@ class ThreeHubs(DurableSeedbed):
         hub = super().begin()
         wait_for("three voters", lambda: self.voters() == 3)
         # A standby may learn only from the next heartbeat that a task has ended.
-        (self.port,) = [port for port in self.hub_ports if ask(port, "GET", "/api/v1/status")[1]["role"] == "hub"]
+        (self.port,) = [port for port in self.hub_ports if self.get("status", port)[1]["role"] == "hub"]
         return hub
 
     def voters(self) -> int:
-        _, said = ask(self.port, "GET", "/api/v1/status")
+        _, said = self.get("status")
         return len(said["facts"]["voters"].split())
 
 
@@ -300,13 +305,13 @@ class Recovery(DurableSeedbed):
 
     def given(self) -> list[int]:
         """Who was given something, in order, as the hub's events tell."""
-        _, text = ask(self.port, "GET", "/api/v1/events?follow=false")
+        _, text = self.get("events?follow=false")
         events = (json.loads(line[5:]) for line in str(text).splitlines() if line.startswith("data:"))
         told = (event.get("what") for event in events)
         return [what["Assigned"]["worker"] for what in told if isinstance(what, dict) and "Assigned" in what]
 
     def validated(self) -> int:
-        _, said = ask(self.port, "GET", "/api/v1/summary")
+        _, said = self.get("summary")
         return int(said["validated"])
 
 

@@ -42,7 +42,7 @@ fn a_function_runs_on_all_nodes_and_outlasts_a_killed_one_and_a_backup() {
         (cloud.statistics().unwrap().iter().filter(|node| node.completed > 0).count() == 5).then_some(())
     });
     assert!(cloud.send_data(vec![7; 5 << 20], "echo").unwrap() == vec![7; 5 << 20]);
-    let user = admin.user("app", "services:write:ec");
+    let user = admin.user("app", "services:write:ec*");
     for (client, line, cause) in [
         (&user, "call echo", "fuel"),
         (&user, "call eco", "no such function"),

@@ -60,7 +60,7 @@ fn every_route_needs_a_key_and_a_grant() {
 fn users_see_their_own_keys_collections_and_tasks() {
     let fixture = up("users-grants");
     let admin = Client::of(&fixture, 1, ADMIN);
-    let shop = admin.user("shop", "kv:write:shop/ documents:write:shop tasks:write");
+    let shop = admin.user("shop", "kv:write:shop/ documents:write:shop-* tasks:write");
     let submit = "task submit --service primes --argument 100 --wait";
     for line in ["docs create shop-orders", "docs create wages", "kv put other 1", submit] {
         admin.done(line);
@@ -87,7 +87,7 @@ fn users_see_their_own_keys_collections_and_tasks() {
         assert_eq!(shop.status(line), status, "{line}");
     }
     assert!(admin.run("user grant shop kw:read").err.contains("no service `kw`"));
-    assert!(admin.run("user grant shop tasks:read:a").err.contains("has no prefix"));
+    assert!(admin.run("user grant shop tasks:read:a").err.contains("has no name"));
 }
 
 #[test]

@@ -7,12 +7,14 @@ use seedbed_contract::{Machine, Moment, Never, Page};
 use serde::Serialize;
 
 use super::{
-    AccessError, Answer, Change, Credential, Entry, GRANTS_MAX, Grant, KEYS_MAX, Key, NAME_MAX, PREFIX_MAX,
-    Query, USERS_MAX, User,
+    AccessError, Answer, Change, Credential, Entry, GRANTS_MAX, Grant, KEYS_MAX, Key, NAME_MAX, Names,
+    PREFIX_MAX, Query, USERS_MAX, User,
 };
 
 /// A page of users ends after this many bytes.
 const PAGE: usize = 40 << 10;
+/// The version that has added grants for [exact names](Names::Exact).
+const WITH_EXACT_NAMES: u16 = 2;
 
 /// The users of a cloud. See the [module](super).
 #[derive(Clone, Debug, Serialize)]
@@ -27,7 +29,8 @@ pub struct Directory {
 }
 
 impl Machine for Directory {
-    const VERSION: u16 = 1;
+    const VERSION: u16 = WITH_EXACT_NAMES;
+    const OLDEST: u16 = 1;
     type Rules = [u8; 32];
     type Entry = Entry;
     type Answer = Answer;
@@ -40,6 +43,16 @@ impl Machine for Directory {
 
     fn apply(&mut self, moment: Moment, entry: &Entry, _: &mut Vec<Never>) -> Answer {
         self.change(&entry.user, &entry.change, moment.draw).unwrap_or_else(Answer::Refused)
+    }
+
+    fn entry_version(entry: &Entry) -> u16 {
+        let is_exact = |grant: &Grant| matches!(grant.names, Names::Exact(_));
+        match &entry.change {
+            Change::Add(grants) if grants.iter().any(is_exact) => WITH_EXACT_NAMES,
+            Change::Grant(grant) if is_exact(grant) => WITH_EXACT_NAMES,
+            Change::RevokeExact { .. } => WITH_EXACT_NAMES,
+            _ => Self::OLDEST,
+        }
     }
 
     fn query(&self, query: &Query, _: bool) -> Option<Answer> {
@@ -89,7 +102,10 @@ impl Directory {
             }
             (Change::Grant(grant), Some(user)) => add_grant(user, grant)?,
             (Change::Revoke { service, prefix }, Some(user)) => {
-                user.grants.remove(find_grant(user, service, prefix).ok_or(AccessError::NoGrant)?);
+                remove_grant(user, service, &Names::Prefix(prefix.clone()))?;
+            }
+            (Change::RevokeExact { service, name }, Some(user)) => {
+                remove_grant(user, service, &Names::Exact(name.clone()))?;
             }
             (Change::AddKey { expires }, Some(user)) => {
                 // Random, so that an id and its secret do not come again after a backup was restored.
@@ -144,15 +160,20 @@ pub(super) fn key_secret(root: &[u8; 32], id: u64) -> [u8; 32] {
     blake3::keyed_hash(root, &id.to_be_bytes()).into()
 }
 
-fn find_grant(user: &User, service: &str, prefix: &str) -> Option<usize> {
-    user.grants.iter().position(|grant| grant.service == service && grant.prefix == prefix)
+fn find_grant(user: &User, service: &str, names: &Names) -> Option<usize> {
+    user.grants.iter().position(|grant| grant.service == service && grant.names == *names)
+}
+
+fn remove_grant(user: &mut User, service: &str, names: &Names) -> Result<(), AccessError> {
+    user.grants.remove(find_grant(user, service, names).ok_or(AccessError::NoGrant)?);
+    Ok(())
 }
 
 fn add_grant(user: &mut User, grant: &Grant) -> Result<(), AccessError> {
     check_name(&grant.service)?;
-    match find_grant(user, &grant.service, &grant.prefix) {
+    match find_grant(user, &grant.service, &grant.names) {
         Some(at) => user.grants[at].level = grant.level,
-        None if grant.prefix.len() > PREFIX_MAX => return Err(AccessError::Prefix),
+        None if grant.names.stem().len() > PREFIX_MAX => return Err(AccessError::Prefix),
         None if user.grants.len() >= GRANTS_MAX => return Err(AccessError::TooMany),
         None => user.grants.push(grant.clone()),
     }

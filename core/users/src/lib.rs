@@ -13,7 +13,7 @@ use seedbed_core_log::MachineSubject;
 use serde::{Deserialize, Serialize};
 
 pub use directory::Directory;
-pub use seedbed_contract::users::{Credential, Grant, Key, Level, SECRET_MIN, User};
+pub use seedbed_contract::users::{Credential, Grant, Key, Level, Names, SECRET_MIN, User};
 pub use subject::Parameters;
 
 /// A node that replicates users.
@@ -24,7 +24,7 @@ pub const NAME: &str = seedbed_contract::users::SERVICE;
 const USERS_MAX: usize = 10_000;
 const GRANTS_MAX: usize = 64;
 const KEYS_MAX: usize = 16;
-/// The longest name of a user or service, and the longest prefix, in bytes.
+/// The longest name of a user or service, and the longest name or prefix in a grant, in bytes.
 const NAME_MAX: usize = 64;
 const PREFIX_MAX: usize = 256;
 
@@ -51,9 +51,9 @@ pub enum Change {
     Add(Vec<Grant>),
     /// Removes the user with all keys.
     Remove,
-    /// Adds a grant, in the place of one for the same service and prefix.
+    /// Adds a grant, in the place of one for the same service and names.
     Grant(Grant),
-    /// Removes a grant.
+    /// Removes a grant for a prefix.
     Revoke {
         /// Its service.
         service: String,
@@ -69,6 +69,24 @@ pub enum Change {
     RemoveKey(u64),
     /// Sets the public encryption key.
     EncryptionKey([u8; 32]),
+    /// Removes a grant for an exact name.
+    RevokeExact {
+        /// Its service.
+        service: String,
+        /// Its name.
+        name: String,
+    },
+}
+
+impl Change {
+    /// Removes the grant for this service and these names, whatever its level.
+    #[must_use]
+    pub fn revoke(service: String, names: Names) -> Self {
+        match names {
+            Names::Prefix(prefix) => Self::Revoke { service, prefix },
+            Names::Exact(name) => Self::RevokeExact { service, name },
+        }
+    }
 }
 
 /// A question to the directory.
@@ -107,8 +125,8 @@ pub enum AccessError {
         "a name begins with a letter or digit, and has at most {NAME_MAX} of a to z, 0 to 9, `-`, `_`, `.` and `@`"
     )]
     Name,
-    /// The prefix is too long.
-    #[error("a prefix has at most {PREFIX_MAX} bytes")]
+    /// The name or prefix in a grant is too long.
+    #[error("the name in a grant has at most {PREFIX_MAX} bytes")]
     Prefix,
     /// The name is taken.
     #[error("a user of this name exists already")]
@@ -120,7 +138,9 @@ pub enum AccessError {
     #[error("there is no such key")]
     NoKey,
     /// The grant is unknown.
-    #[error("the user has no grant for exactly this service and prefix")]
+    #[error(
+        "the user has no grant for exactly this service and name: write it as the list of users shows it, with any `*`"
+    )]
     NoGrant,
     /// A limit is reached.
     #[error(

@@ -7,7 +7,7 @@ use seedbed_contract::history::{self, Action, Operation, Value};
 use seedbed_contract::{Dice, Turn};
 use seedbed_core_log::{Command, Outcome};
 
-use super::{AccessError, Answer, Change, Entry, Grant, Level, Query};
+use super::{AccessError, Answer, Change, Entry, Grant, Level, Names, Query};
 
 const USERS: u64 = 5;
 
@@ -17,7 +17,7 @@ pub(super) fn command(turn: Turn, dice: &mut Dice<'_>) -> Command<Entry, Query> 
         0 => Change::Add(vec![Grant {
             service: "kv".into(),
             level: Level::Read,
-            prefix: turn.number.to_string(),
+            names: Names::Prefix(turn.number.to_string()),
         }]),
         1 => Change::Remove,
         _ => return Command::Query(Query::User(user)),

@@ -19,12 +19,63 @@ fn credential(directory: &Directory, id: u64) -> Option<Box<Credential>> {
 }
 
 #[test]
-fn a_grant_covers_lower_levels_and_longer_names() {
+fn a_grant_covers_lower_levels_of_its_service() {
     let grant: Grant = "kv:write:a:b/".parse().unwrap();
     assert_eq!(grant.to_string(), "kv:write:a:b/");
     assert!(grant.allows("kv", Level::Read, "a:b/") && grant.allows("kv", Level::Write, "a:b/c"));
     assert!(!grant.allows("kv", Level::Admin, "a:b/c") && !grant.allows("kv", Level::Read, "a:b"));
     assert!(!grant.allows("tasks", Level::Read, "a:b/c") && "kv".parse::<Grant>().is_err());
+}
+
+#[test]
+fn a_grant_covers_its_name_and_what_lies_below_it() {
+    let names = ["", "test", "test/", "test/a", "test*", "testimonials", "tes"];
+    for (text, covered) in [
+        ("test", &["test", "test/", "test/a"][..]),
+        ("test/", &["test/", "test/a"]),
+        ("test/*", &["test/", "test/a"]),
+        ("test*", &["test", "test/", "test/a", "test*", "testimonials"]),
+        ("test**", &["test*"]),
+        ("*", &names),
+        ("", &names),
+    ] {
+        let grant: Grant = format!("kv:read:{text}").parse().unwrap();
+        let allowed: Vec<&str> =
+            names.into_iter().filter(|name| grant.allows("kv", Level::Read, name)).collect();
+        assert_eq!(allowed, covered, "{text}");
+        assert_eq!(grant.to_string().parse().as_ref(), Ok(&grant));
+        assert_eq!(postcard::from_bytes::<Grant>(&postcard::to_allocvec(&grant).unwrap()).unwrap(), grant);
+    }
+    let grant: Grant = "kv:read:test".parse().unwrap();
+    assert!(grant.allows_all("kv", Level::Read, "test/") && !grant.allows_all("kv", Level::Read, "test"));
+}
+
+#[test]
+fn a_grant_of_version_1_stays_a_prefix() {
+    let stored = b"\x02kv\x01\x04app-";
+    let grant: Grant = postcard::from_bytes(stored).unwrap();
+    assert_eq!(grant.to_string(), "kv:write:app-*");
+    assert_eq!(postcard::to_allocvec(&grant).unwrap(), stored);
+}
+
+#[test]
+fn only_exact_names_wait_for_version_2() {
+    for (text, version) in [("kv:read", 1), ("kv:read:a/", 1), ("kv:read:a*", 1), ("kv:read:a", 2)] {
+        let grant: Grant = text.parse().unwrap();
+        let revoke = Change::revoke(grant.service.clone(), grant.names.clone());
+        for change in [Change::Add(vec![grant.clone()]), Change::Grant(grant), revoke] {
+            assert_eq!(Directory::entry_version(&Entry { user: "app".into(), change }), version, "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_name_and_a_prefix_of_the_same_text_are_revoked_separately() {
+    let mut directory = directory();
+    change(&mut directory, "app", Change::Add(vec!["kv:read:a*".parse().unwrap()]));
+    let mut revoke = |names: &str| change(&mut directory, "app", Change::revoke("kv".into(), names.into()));
+    assert_eq!(revoke("a"), Answer::Refused(AccessError::NoGrant));
+    assert_eq!(revoke("a*"), Answer::Changed);
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! The users of a cloud, as its HTTP server and its services see them. The service [`SERVICE`] keeps them.
 
+mod encoding;
 mod grant;
 
 use serde::{Deserialize, Serialize};
 
-pub use grant::{Grant, Level};
+pub use grant::{Grant, Level, Names};
 
 /// The name of the service that keeps users, and of its protocol.
 pub const SERVICE: &str = "access";

@@ -33,7 +33,7 @@ use axum::body::HttpBody;
 use axum::extract::{Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
-use seedbed_contract::users::{Credential, Level};
+use seedbed_contract::users::{Credential, Grant, Level, Names};
 use seedbed_core_files::{Answer, Command, Files, NAME, Reply};
 use seedbed_real::deploy::Site;
 use seedbed_runtime::__private::Admission;
@@ -185,7 +185,7 @@ impl Call {
                 if self.sees(&folder) { Ok(()) } else { self.require(Level::Read, &folder) }
             }
             Action::ListObjects(_) | Action::ListMultipartUploads => {
-                self.require(Level::Read, &(folder + self.head.query("prefix").unwrap_or_default()))
+                self.require_listing(&(folder + self.head.query("prefix").unwrap_or_default()))
             }
             Action::GetObject
             | Action::GetObjectAttributes
@@ -200,12 +200,27 @@ impl Call {
         self.user.as_ref().is_none_or(|credential| {
             let mut grants =
                 credential.user.grants.iter().filter(|grant| grant.service == self.gateway.service);
-            grants.any(|grant| folder.starts_with(&grant.prefix) || grant.prefix.starts_with(folder))
+            grants.any(|grant| grant.names.contains_all(folder) || grant.names.stem().starts_with(folder))
         })
     }
 
     fn require(&self, level: Level, name: &str) -> Result<()> {
         self.user.as_ref().map_or(Ok(()), |credential| self.check_grant(credential, level, name))
+    }
+
+    /// As at Amazon, a listing shows all keys with its prefix, or is refused.
+    fn require_listing(&self, prefix: &str) -> Result<()> {
+        let Some(credential) = &self.user else { return Ok(()) };
+        let (user, service) = (&credential.user, &self.gateway.service);
+        if user.grants.iter().any(|grant| grant.allows_all(service, Level::Read, prefix)) {
+            return Ok(());
+        }
+        let needed =
+            Grant { service: service.to_string(), level: Level::Read, names: Names::Prefix(prefix.into()) };
+        Err(Error::new(
+            Code::AccessDenied,
+            format!("the user {} has no grant that covers `{needed}`", user.name),
+        ))
     }
 
     fn check_grant(&self, credential: &Credential, level: Level, name: &str) -> Result<()> {

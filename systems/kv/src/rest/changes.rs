@@ -7,8 +7,9 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::sse;
 use futures_util::stream;
+use seedbed_contract::users::{Level, Names};
 use seedbed_core_kv::{Answer, Change, Kv, Query};
-use seedbed_runtime::http::{ApiState, Problem, rest};
+use seedbed_runtime::http::{ApiState, Caller, Problem, rest};
 use serde_json::{Value, json};
 
 use super::handlers::{self, Answered};
@@ -19,13 +20,19 @@ const BATCH_MAX: u32 = 64;
 /// Whoever reads changes. It has no place in the store: it continues from a version.
 struct Reader {
     api: ApiState<Kv>,
+    caller: Caller,
     prefix: Arc<str>,
     after: u64,
     ready: VecDeque<sse::Event>,
     is_over: bool,
 }
 
-pub(super) async fn changes(State(api): State<ApiState<Kv>>, uri: Uri, headers: HeaderMap) -> Answered {
+pub(super) async fn changes(
+    State(api): State<ApiState<Kv>>,
+    caller: Caller,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Answered {
     let (mut prefix, mut after) = (Arc::from(""), None);
     for (name, value) in rest::pairs(uri.query(), &["prefix", "after"])? {
         match name.as_ref() {
@@ -44,7 +51,7 @@ pub(super) async fn changes(State(api): State<ApiState<Kv>>, uri: Uri, headers: 
     };
     let hello = sse::Event::default().id(after.to_string()).comment("changes");
     let mut reader =
-        Reader { api: api.clone(), prefix, after, ready: VecDeque::from([hello]), is_over: false };
+        Reader { api: api.clone(), caller, prefix, after, ready: VecDeque::from([hello]), is_over: false };
     // What is wrong with the request is said in the status of the answer.
     reader.fill(false).await?;
     api.stream(stream::unfold(reader, |mut reader| async move {
@@ -57,7 +64,13 @@ impl Reader {
     /// Takes the next changes. With `waits`, the answer comes when there are some, or after a few seconds.
     async fn fill(&mut self, waits: bool) -> Result<(), Problem> {
         let query = Query::Changes { prefix: self.prefix.clone(), after: self.after, limit: BATCH_MAX };
-        let (changes, upto) = self.ask(query, waits).await?;
+        let (mut changes, upto) = self.ask(query, waits).await?;
+        // A grant for `team` admits that prefix, but not the key `teamwork`. Grants can narrow while the stream lasts.
+        if self.caller.user().is_some() && !self.caller.confirmed().await?.may_all(Level::Read, &self.prefix)
+        {
+            let shown = Names::Exact(self.prefix.to_string());
+            changes.retain(|change| shown.contains(&change.key));
+        }
         self.after = upto;
         for (at, change) in changes.iter().enumerate() {
             // Several changes can have the same version. Only the last one names it, so that a client that comes back misses

@@ -63,8 +63,9 @@ fn item(key: &str, item: &Item) -> Value {
     json!({ "key": key, name: value, "version": item.version, "created": item.created, "lease": item.lease })
 }
 
-pub(super) async fn list(State(api): State<ApiState<Kv>>, uri: Uri) -> Answered {
-    let (mut prefix, mut after, mut limit, mut is_stale) = (Arc::from(""), None, 100, false);
+pub(super) async fn list(State(api): State<ApiState<Kv>>, caller: Caller, uri: Uri) -> Answered {
+    let (mut prefix, mut after, mut limit, mut is_stale) =
+        (Arc::<str>::from(""), None::<Arc<str>>, 100, false);
     for (name, value) in rest::pairs(uri.query(), &["prefix", "after", "limit", "stale"])? {
         match name.as_ref() {
             "prefix" => prefix = value.as_ref().into(),
@@ -73,10 +74,23 @@ pub(super) async fn list(State(api): State<ApiState<Kv>>, uri: Uri) -> Answered 
             _ => is_stale = rest::flag(&name, &value)?,
         }
     }
-    match query(&api, Query::List { prefix, after, limit }, is_stale).await? {
+    // The caller's grant may cover only the key `prefix` and its folder. Keys such as `team-b` sort between `team` and `team/`, and
+    // `teamwork` after both. So the pages after that key skip to the folder.
+    let folder = (!caller.may_all(Level::Read, &prefix)).then(|| format!("{prefix}/"));
+    let listed = match &folder {
+        Some(folder) if after.as_ref().is_some_and(|after| *after >= prefix) => folder.as_str().into(),
+        _ => Arc::clone(&prefix),
+    };
+    let is_shown =
+        |key: &str| folder.as_ref().is_none_or(|folder| *key == *prefix || key.starts_with(folder));
+    match query(&api, Query::List { prefix: listed, after, limit }, is_stale).await? {
         (index, Answer::Items { items, has_more }) => {
-            let next = items.last().filter(|_| has_more).map(|(key, _)| key.to_string());
-            let items: Vec<Value> = items.iter().map(|(key, found)| item(key, found)).collect();
+            let next = match items.last().filter(|_| has_more).map(|(key, _)| &**key) {
+                Some(hidden) if !is_shown(hidden) => (Some(hidden) < folder.as_deref()).then_some(&*prefix),
+                next => next,
+            };
+            let items = items.iter().filter(|(key, _)| is_shown(key));
+            let items: Vec<Value> = items.map(|(key, found)| item(key, found)).collect();
             Ok(rest::json(&json!({ "items": items, "next": next, "version": index })))
         }
         _ => Err(Problem::unexpected_reply()),

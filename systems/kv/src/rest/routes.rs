@@ -95,7 +95,7 @@ pub(super) const ROUTES: &[Route<ApiState<Kv>>] = &[
             &[(200, "A page of keys.", Body::Json("Keys")), NODE_DOWN, NO_REPLY],
         )
         .with(LISTING)
-        .within(Scope::Query("prefix")),
+        .within(Scope::Listing("prefix")),
         handler: || get(handlers::list),
     },
     Route {
@@ -166,7 +166,7 @@ pub(super) const ROUTES: &[Route<ApiState<Kv>>] = &[
             ],
         )
         .with(FEED)
-        .within(Scope::Query("prefix")),
+        .within(Scope::Listing("prefix")),
         handler: || get(changes::changes),
     },
     Route {

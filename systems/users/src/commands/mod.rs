@@ -4,6 +4,7 @@ pub mod secrets;
 
 use std::path::PathBuf;
 
+use anyhow::ensure;
 use clap::{Args, Subcommand};
 use seedbed_core_users::Grant;
 use seedbed_real::commands::client::Method;
@@ -23,11 +24,12 @@ use serde_json::{Value, json};
   seedbed user add-key shop shop.key --lifetime 90d
   seedbed kv put shop/open yes --token-file shop.key
 
-A grant is SERVICE:LEVEL or SERVICE:LEVEL:PREFIX. The levels are read, write and admin.
+A grant is SERVICE:LEVEL or SERVICE:LEVEL:NAME. The levels are read, write and admin. The name `shop` covers
+`shop` and `shop/open`, but not `shopping`; `shop*` covers all three.
 
 Exit codes:
   0  done
-  1  the user exists already or does not exist, or the cluster cannot decide now
+  1  the user exists already, the user or the grant does not exist, or the cluster cannot decide now
   2  the request is invalid or not allowed, or the node cannot be reached")]
 pub struct Users {
     #[command(subcommand)]
@@ -61,14 +63,14 @@ enum Verb {
     },
     /// Remove a user with all keys. The user's data stay.
     Remove(User),
-    /// Add a grant, replacing any for the same service and prefix.
+    /// Add a grant, replacing any for the same service and name.
     Grant {
         #[command(flatten)]
         user: User,
         /// The grant, such as documents:read:orders.
         grant: Grant,
     },
-    /// Remove the grant for a service and prefix, whatever its level.
+    /// Remove the grant for a service and name, whatever its level.
     Revoke {
         #[command(flatten)]
         user: User,
@@ -141,15 +143,33 @@ impl User {
 
     /// The grant with the cloud's name for its service.
     fn resolved(&self, grant: &Grant, registry: &Registry) -> anyhow::Result<Grant> {
+        self.refuse_earlier_node(grant)?;
         Ok(Grant {
             service: service_names::resolve(&self.endpoint, &grant.service, registry)?,
             ..grant.clone()
         })
     }
 
+    /// During a rolling upgrade, the node may be one that takes each text for a plain prefix. It would then grant more than was
+    /// asked, or other names.
+    fn refuse_earlier_node(&self, grant: &Grant) -> anyhow::Result<()> {
+        let text = grant.names.to_string();
+        if text.is_empty() || text.ends_with('/') {
+            return Ok(());
+        }
+        let client = self.endpoint.client()?;
+        let description = client.get("/api/v1/openapi.json")?;
+        ensure!(
+            !description["info"]["version"].as_str().is_some_and(|release| release.starts_with("0.2.")),
+            "{} runs release 0.2, which would misread `{grant}`: upgrade that node, or ask another one",
+            client.base()
+        );
+        Ok(())
+    }
+
     fn revoke(&self, grant: &Grant, registry: &Registry) -> anyhow::Result<()> {
         let remove = |service: &str| {
-            let rest = format!("/grants/{}?prefix={}", escaped(service), escaped(&grant.prefix));
+            let rest = format!("/grants/{}?prefix={}", escaped(service), escaped(&grant.names.to_string()));
             self.change(Method::DELETE, &self.path(&rest), None)
         };
         let service = self.resolved(grant, registry)?.service;

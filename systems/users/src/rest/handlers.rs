@@ -1,16 +1,16 @@
 //! Handlers of the operations on users, grants and keys.
 
-use std::time::SystemTime;
+use std::time::{Duration, Instant, SystemTime};
 
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use data_encoding::BASE64;
-use seedbed_core_log::{Command, Outcome};
+use seedbed_core_log::{Command, Outcome, Refusal};
 use seedbed_core_tasks::__private::{TAG_PREFIX, is_name};
-use seedbed_core_users::{Access, AccessError, Answer, Change, Entry, Grant, Level, Query};
-use seedbed_runtime::http::users::{described, described_key};
+use seedbed_core_users::{Access, AccessError, Answer, Change, Entry, Grant, Level, Names, Query};
+use seedbed_runtime::http::users::described_key;
 use seedbed_runtime::http::{ApiState, Caller, Problem, rest, token_of};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -23,6 +23,11 @@ type Answered = Result<Response, Problem>;
 
 /// The longest lifetime of a key that expires, in seconds: a hundred years.
 const LIFETIME_MAX: u64 = 36_525 * 86_400;
+/// The nodes of a new cloud learn each other's versions a moment after their start. A request waits this long for that.
+const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(2);
+const AGREEMENT_PAUSE: Duration = Duration::from_millis(20);
+const NOT_UPGRADED: &str = "grants for exact names work once all members have started with release 0.3 or later, because earlier \
+    ones would read the name as a prefix. Until then, end the name with `/`, or with `*` for a prefix";
 
 fn problem(error: AccessError) -> Problem {
     let status = match error {
@@ -33,25 +38,41 @@ fn problem(error: AccessError) -> Problem {
     Problem::new(status, error.to_string())
 }
 
-/// Refuses a grant that would allow nothing. A grant for a program names it in the place of a prefix, and no route declares that.
-fn check_grant(api: &Api, grant: &Grant) -> Result<(), Problem> {
-    let is_for_tasks = !grant.service.is_empty() && grant.service == api.service_of("/api/v1/tasks");
-    match grant.prefix.strip_prefix(TAG_PREFIX) {
-        Some(program) if is_for_tasks && is_name(program) && grant.level == Level::Write => Ok(()),
-        Some(_) if is_for_tasks => Err(Problem::bad_request(format!(
+fn is_for_tasks(api: &Api, service: &str) -> bool {
+    !service.is_empty() && service == api.service_of("/api/v1/tasks")
+}
+
+/// The grant as the log stores it. Refuses one that would allow nothing.
+fn accept_grant(api: &Api, grant: Grant) -> Result<Grant, Problem> {
+    let text = grant.names.to_string();
+    let Some(program) = text.strip_prefix(TAG_PREFIX).filter(|_| is_for_tasks(api, &grant.service)) else {
+        return api.check_grant(&grant).map(|()| grant);
+    };
+    if !is_name(program) || grant.level != Level::Write {
+        return Err(Problem::bad_request(format!(
             "a grant for a program is `{}:write:{TAG_PREFIX}NAME`, with the whole name of one program",
             grant.service
-        ))),
-        _ => api.check_grant(grant),
+        )));
     }
+    // The scheduler compares the whole text, in every release. So a program's grant has one stored form, and needs no upgrade.
+    Ok(Grant { names: Names::Prefix(text), ..grant })
 }
 
 async fn ask(api: &Api, command: Command<Entry, Query>) -> Result<Answer, Problem> {
-    match api.ask(command).await? {
-        Outcome::Done { answer: Answer::Refused(error), .. } => Err(problem(error)),
-        Outcome::Done { answer, .. } => Ok(answer),
-        Outcome::Refused(refusal) => Err(refusal.into()),
-        Outcome::Status(_) => Err(Problem::unexpected_reply()),
+    let began = Instant::now();
+    loop {
+        match api.ask(command.clone()).await? {
+            Outcome::Done { answer: Answer::Refused(error), .. } => return Err(problem(error)),
+            Outcome::Done { answer, .. } => return Ok(answer),
+            Outcome::Refused(Refusal::TooNew) if began.elapsed() < AGREEMENT_TIMEOUT => {
+                tokio::time::sleep(AGREEMENT_PAUSE).await;
+            }
+            Outcome::Refused(Refusal::TooNew) => {
+                return Err(Problem::new(StatusCode::CONFLICT, NOT_UPGRADED));
+            }
+            Outcome::Refused(refusal) => return Err(refusal.into()),
+            Outcome::Status(_) => return Err(Problem::unexpected_reply()),
+        }
     }
 }
 
@@ -71,7 +92,7 @@ async fn change(api: &Api, user: String, change: Change) -> Answered {
 
 async fn find(api: &Api, name: Named) -> Result<Value, Problem> {
     match ask(api, Command::Query(Query::User(name?.0))).await? {
-        Answer::User(user) => Ok(described(&user)),
+        Answer::User(user) => Ok(api.describe_user(&user)),
         _ => Err(Problem::unexpected_reply()),
     }
 }
@@ -80,7 +101,8 @@ pub(super) async fn list(api: Api, uri: Uri) -> Answered {
     let from = rest::pairs(uri.query(), &["from"])?.pop().map(|(_, from)| from.into_owned());
     match ask(&api, Command::Query(Query::Users(from.unwrap_or_default()))).await? {
         Answer::Users(users, next) => {
-            Ok(rest::json(&json!({ "users": users.iter().map(described).collect::<Value>(), "next": next })))
+            let users: Value = users.iter().map(|user| api.describe_user(user)).collect();
+            Ok(rest::json(&json!({ "users": users, "next": next })))
         }
         _ => Err(Problem::unexpected_reply()),
     }
@@ -99,7 +121,7 @@ pub(super) async fn add(api: Api, request: Request) -> Answered {
         grants: Vec<Grant>,
     }
     let NewUser { name, grants } = api.json(request).await?;
-    grants.iter().try_for_each(|grant| check_grant(&api, grant))?;
+    let grants = grants.into_iter().map(|grant| accept_grant(&api, grant)).collect::<Result<_, _>>()?;
     change(&api, name, Change::Add(grants)).await
 }
 
@@ -108,15 +130,16 @@ pub(super) async fn remove(api: Api, name: Named) -> Answered {
 }
 
 pub(super) async fn grant(api: Api, name: Named, request: Request) -> Answered {
-    let grant = api.json(request).await?;
-    check_grant(&api, &grant)?;
+    let grant = accept_grant(&api, api.json(request).await?)?;
     change(&api, name?.0, Change::Grant(grant)).await
 }
 
 pub(super) async fn revoke(api: Api, path: Named<(String, String)>, uri: Uri) -> Answered {
     let Path((name, service)) = path?;
     let prefix = rest::pairs(uri.query(), &["prefix"])?.pop().map(|(_, prefix)| prefix.into_owned());
-    change(&api, name, Change::Revoke { service, prefix: prefix.unwrap_or_default() }).await
+    let text = prefix.unwrap_or_default();
+    let names = if is_for_tasks(&api, &service) { Names::Prefix(text) } else { text.as_str().into() };
+    change(&api, name, Change::revoke(service, names)).await
 }
 
 pub(super) async fn add_key(api: Api, name: Named, request: Request) -> Answered {

@@ -16,8 +16,15 @@ const USERS: &str = "/api/v1/users";
 const USER: &str = "/api/v1/users/{user}";
 const ENCRYPTION_KEY: &str = "/api/v1/users/{user}/encryption-key";
 
+const NAMES: &str =
+    "A name, which also covers the names below it, after a `/`. With a closing `/` or `*`, a plain prefix.";
+
 const UNKNOWN: Answer = (404, "There is no such user, grant or key.", Body::Problem);
-const CONFLICT: Answer = (409, "The user exists already, or a limit is reached.", Body::Problem);
+const CONFLICT: Answer = (
+    409,
+    "The user exists already, a limit is reached, or a member is too old for exact names.",
+    Body::Problem,
+);
 const CHANGED: &[Answer] =
     &[(204, "The change is made.", Body::Nothing), UNKNOWN, CONFLICT, NODE_DOWN, NO_REPLY];
 
@@ -27,7 +34,8 @@ const KEY: Parameter = Parameter { name: "key", about: "The id of the key.", ..N
 const SERVICE: Parameter = Parameter { name: "service", about: "The service of the grant.", ..NAME };
 const FROM: Parameter =
     Parameter { name: "from", place: Place::Query, about: "`next` of the page before.", schema: text };
-const PREFIX: Parameter = Parameter { name: "prefix", about: "The prefix of the grant.", ..FROM };
+const PREFIX: Parameter =
+    Parameter { name: "prefix", about: "`prefix` of the grant, as the user has it.", ..FROM };
 
 pub(super) const ROUTES: &[Route<ApiState<Access>>] = &[
     Route {
@@ -64,7 +72,7 @@ pub(super) const ROUTES: &[Route<ApiState<Access>>] = &[
         operation: Operation::write(
             "post",
             "/api/v1/users/{user}/grants",
-            "Adds a grant, which replaces any for the same service and prefix.",
+            "Adds a grant, which replaces any for the same service and `prefix`.",
             CHANGED,
         )
         .with(&[NAME])
@@ -151,7 +159,7 @@ pub(super) fn schemas() -> Schemas {
             "Grant",
             object(
                 [("service", text()), ("level", one_of(&["read", "write", "admin"]))],
-                [("prefix", text())],
+                [("prefix", schema::described(text(), NAMES))],
             ),
         ),
         ("UserKey", object([("id", text()), ("expires", nullable("string"))], [("token", text())])),

@@ -104,8 +104,7 @@ impl AppState {
     /// Refuses a grant that would allow nothing.
     pub(super) fn check_grant(&self, grant: &Grant) -> Result<(), Problem> {
         let (all, name) = (self.0.operations.get().into_iter().flatten(), excerpt(&grant.service));
-        let mut own = all.clone().filter(|(service, _)| **service == grant.service).peekable();
-        if own.peek().is_none() {
+        if !all.clone().any(|(service, _)| **service == grant.service) {
             let mut known: Vec<&str> = all.map(|(service, _)| &**service).collect();
             known.cold_sort();
             known.dedup();
@@ -114,12 +113,17 @@ impl AppState {
                 known.join(", ")
             )));
         }
-        match grant.prefix.is_empty()
-            || own.any(|(_, it)| matches!(it.scope, Scope::Path(_) | Scope::Query(_)))
-        {
+        match grant.names.stem().is_empty() || !self.is_nameless(&grant.service) {
             true => Ok(()),
-            false => Err(Problem::bad_request(format!("a grant for `{name}` has no prefix"))),
+            false => Err(Problem::bad_request(format!("a grant for `{name}` has no name"))),
         }
+    }
+
+    /// Whether this service runs, and none of its operations takes a name that a grant could cover.
+    pub(super) fn is_nameless(&self, service: &str) -> bool {
+        let all = self.0.operations.get().into_iter().flatten();
+        let mut own = all.filter(|(own, _)| **own == *service).peekable();
+        own.peek().is_some() && own.all(|(_, it)| matches!(it.scope, Scope::Service | Scope::Handler))
     }
 
     /// The number of open event streams.

@@ -7,7 +7,7 @@ use axum::RequestExt;
 use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
-use seedbed_contract::users::{Credential, Grant, Level, User};
+use seedbed_contract::users::{Credential, Grant, Level, Names, User};
 
 use super::guard::Claim;
 use super::problem::Problem;
@@ -92,20 +92,44 @@ impl Caller {
     /// Whether the caller may act at `level` on the thing of this name. The empty name stands for the whole service.
     #[must_use]
     pub fn may(&self, level: Level, name: &str) -> bool {
+        self.has_grant(|grant, service| grant.allows(service, level, name))
+    }
+
+    /// Whether the caller may act at `level` on every name that begins with `prefix`.
+    #[must_use]
+    pub fn may_all(&self, level: Level, prefix: &str) -> bool {
+        self.has_grant(|grant, service| grant.allows_all(service, level, prefix))
+    }
+
+    fn has_grant(&self, is_enough: impl Fn(&Grant, &str) -> bool) -> bool {
         self.admitted().is_none_or(|Admitted { credential, claim }| {
-            credential.user.grants.iter().any(|grant| grant.allows(claim.service(), level, name))
+            credential.user.grants.iter().any(|grant| is_enough(grant, claim.service()))
         })
     }
 
-    /// The same as a result.
+    /// [`may`](Self::may) as a result.
     ///
     /// # Errors
     /// If the caller may not: 403, with the missing grant.
     pub fn require(&self, level: Level, name: &str) -> Result<(), Problem> {
-        let Some(Admitted { credential, claim }) = self.admitted().filter(|_| !self.may(level, name)) else {
-            return Ok(());
-        };
-        let needed = Grant { service: claim.service().into(), level, prefix: rest::excerpt(name).into() };
+        if self.may(level, name) {
+            Ok(())
+        } else {
+            self.refuse(level, Names::Exact(rest::excerpt(name).into()))
+        }
+    }
+
+    pub(super) fn require_target(&self, level: Level, target: &Target) -> Result<(), Problem> {
+        match target {
+            Target::Name(name) => self.require(level, name),
+            Target::Prefix(prefix) if self.may_all(level, prefix) => Ok(()),
+            Target::Prefix(prefix) => self.refuse(level, Names::Prefix(rest::excerpt(prefix).into())),
+        }
+    }
+
+    fn refuse(&self, level: Level, names: Names) -> Result<(), Problem> {
+        let Admitted { credential, claim } = self.admitted().expect("only users lack grants");
+        let needed = Grant { service: claim.service().into(), level, names };
         let detail = format!("the user {} has no grant that covers `{needed}`", credential.user.name);
         Err(Problem::new(StatusCode::FORBIDDEN, detail))
     }
@@ -119,21 +143,34 @@ impl<S: Sync> FromRequestParts<S> for Caller {
     }
 }
 
-/// The name that a grant must cover for this request, decoded as its handler does; none if the handler decides.
-pub(super) async fn named(operation: &Operation, request: &mut Request) -> Option<String> {
-    let name = match operation.scope {
+/// What a grant must cover.
+#[derive(Debug)]
+pub(super) enum Target {
+    Name(String),
+    /// All names that begin with this text.
+    Prefix(String),
+}
+
+/// The target of this request, decoded as its handler does; none if the handler decides.
+pub(super) async fn target(operation: &Operation, request: &mut Request) -> Option<Target> {
+    let target = match operation.scope {
         Scope::Handler => return None,
         Scope::Service => None,
         Scope::Path(parameter) => {
             let parameters = request.extract_parts::<RawPathParams>().await;
-            parameters.iter().flatten().find(|(key, _)| *key == parameter).map(|(_, name)| name.to_owned())
+            let found = parameters.iter().flatten().find(|(key, _)| *key == parameter);
+            found.map(|(_, name)| Target::Name(name.to_owned()))
         }
-        Scope::Query(parameter) => {
-            let query = request.uri().query().unwrap_or_default();
-            let mut values = form_urlencoded::parse(query.as_bytes()).filter(|(key, _)| key == parameter);
-            values.next().filter(|_| values.next().is_none()).map(|(_, name)| name.into_owned())
-        }
+        Scope::Query(parameter) => only_value(request, parameter).map(Target::Prefix),
+        Scope::Listing(parameter) => only_value(request, parameter).map(Target::Name),
     };
     // If the name is missing or unclear, only a grant for everything is sure to cover it.
-    Some(name.unwrap_or_default())
+    Some(target.unwrap_or(Target::Prefix(String::new())))
+}
+
+/// The value of a parameter that the query has exactly once.
+fn only_value(request: &Request, parameter: &str) -> Option<String> {
+    let query = request.uri().query().unwrap_or_default();
+    let mut values = form_urlencoded::parse(query.as_bytes()).filter(|(key, _)| key == parameter);
+    values.next().filter(|_| values.next().is_none()).map(|(_, value)| value.into_owned())
 }

@@ -198,6 +198,12 @@ impl<P: Subject> ApiState<P> {
         self.0.app.check_grant(grant)
     }
 
+    /// A user as the REST resources show one.
+    #[must_use]
+    pub fn describe_user(&self, user: &seedbed_contract::users::User) -> serde_json::Value {
+        super::users::described(user, &self.0.app)
+    }
+
     /// The longest body where an operation says nothing else, in bytes.
     #[must_use]
     pub fn body_max(&self) -> usize {

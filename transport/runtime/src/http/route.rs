@@ -118,7 +118,7 @@ impl Operation {
 pub enum Access {
     /// Nothing: it tells nothing of the node.
     Anyone,
-    /// The token, unless the server listens on loopback.
+    /// The token, unless the server has [open reads](super::Settings::has_open_reads).
     Reader,
     /// The token.
     Writer,
@@ -127,12 +127,15 @@ pub enum Access {
 /// What the grant of a user must cover.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Scope {
-    /// The whole service: the grant has no prefix.
+    /// The whole service: the grant has no name.
     Service,
     /// The name in this parameter of the path.
     Path(&'static str),
-    /// The prefix in this parameter of the query, or the whole service if it is missing.
+    /// All names that begin with the prefix in this parameter of the query, or the whole service if it is missing.
     Query(&'static str),
+    /// The prefix in this parameter of the query, taken as a name. So a grant for `team` admits the prefix `team`, and the handler
+    /// must leave out `teamwork`: see [`Caller::may`](super::Caller::may).
+    Listing(&'static str),
     /// Every user gets to the handler, which decides by the request's [`Caller`](super::Caller).
     Handler,
 }

@@ -6,10 +6,11 @@
 use std::time::{Duration, SystemTime};
 
 use data_encoding::BASE64;
-use seedbed_contract::users::{Credential, Key, User};
+use seedbed_contract::users::{Credential, Grant, Key, User};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::app_state::AppState;
 use super::node::Node;
 
 /// How long a request waits for the confirmation: longer than an election.
@@ -46,12 +47,16 @@ pub(super) async fn ask(access: &dyn Node, query: Query) -> Option<Answer> {
 }
 
 /// A user as the REST resources show one.
-#[must_use]
-pub fn described(user: &User) -> Value {
+pub(super) fn described(user: &User, app: &AppState) -> Value {
+    let shown = |grant: &Grant| match app.is_nameless(&grant.service) {
+        // The handlers of such a service compare the whole text, as with the programs of `tasks`. A `*` would promise more.
+        true => json!({ "service": grant.service, "level": grant.level, "prefix": grant.names.stem() }),
+        false => json!(grant),
+    };
     json!({
         "name": user.name,
         "number": user.number,
-        "grants": user.grants,
+        "grants": user.grants.iter().map(shown).collect::<Value>(),
         "keys": user.keys.iter().map(described_key).collect::<Value>(),
         "encryption_key": user.encryption_key.map(|key| BASE64.encode(&key)),
     })

@@ -535,7 +535,7 @@ fn transfer(command: &Command) -> Option<Transfer> {
         Command::Upload(..) | Command::UploadInParts { .. } => Some(Transfer::Upload),
         Command::Download(_) => Some(Transfer::Download),
         Command::DownloadAs(name, grant) => {
-            Some(Transfer::DownloadAs { is_allowed: name.starts_with(&grant.prefix) })
+            Some(Transfer::DownloadAs { is_allowed: name.starts_with(grant.names.stem()) })
         }
         _ => completes_upload(command).then_some(Transfer::Upload),
     }

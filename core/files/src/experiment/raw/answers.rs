@@ -102,8 +102,11 @@ pub(super) fn write_transfer(
         _ => return,
     };
     // The star tells a grant for all names from no grant.
-    let grant =
-        if let Command::DownloadAs(_, grant) = command { Some(format!("{}*", grant.prefix)) } else { None };
+    let grant = if let Command::DownloadAs(_, grant) = command {
+        Some(format!("{}*", grant.names.stem()))
+    } else {
+        None
+    };
     let is_open = request.outcome == RequestOutcome::Open;
     let outcome = match reply {
         _ if is_open => "open",

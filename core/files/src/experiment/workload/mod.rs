@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use seedbed_contract::__private::{Popularity, Preloading};
 use seedbed_contract::settings::{Bytes, Node, Probability, Problem, Problems, Setting, Shape, Span, Value};
-use seedbed_contract::users::{Grant, Level};
+use seedbed_contract::users::{Grant, Level, Names};
 use seedbed_contract::{CommandGenerator, Dice, NodeId, Turn, WorkloadSetup, settings};
 
 use crate::chunking::Chunking;
@@ -361,7 +361,8 @@ fn command_of(
         Ask::Download => match load.grant.clone() {
             Some(prefix) => Command::DownloadAs(
                 name,
-                Grant { service: crate::NAME.into(), level: Level::Read, prefix }.into(),
+                Grant { service: crate::NAME.into(), level: Level::Read, names: Names::Prefix(prefix) }
+                    .into(),
             ),
             None => Command::Download(name),
         },

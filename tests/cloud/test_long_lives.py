@@ -46,7 +46,7 @@ def anonymous_status(node: Path) -> int | None:
 def test_no_route_of_a_private_cloud_without_users_is_open_also_after_a_join_a_move_and_a_restore(tmp_path: Path) -> None:
     file = tmp_path / "small.toml"
     services = "".join(f'service.{name}.protocol = "{name}"\n' for name in ("kv", "documents", "files", "services", "scheduler"))
-    file.write_text(f"nodes = 3\nprivate_reads = true\n{services}")
+    file.write_text(f"nodes = 3\n{services}")
     with Cloud(tmp_path / "cloud", tls=False) as cloud:
         cloud.found(verb=("found", "--from", file))
         wait_for("a write", lambda: cloud.seedbed("kv", "put", "a", "b", status=None).returncode == 0)
@@ -62,7 +62,7 @@ def test_no_route_of_a_private_cloud_without_users_is_open_also_after_a_join_a_m
                     assert cloud.request(method.upper(), machine.api + re.sub(r"\{.*?}", "1", route))[0] == 401, (method, route)
         beta.kill()
         seedbed("cloud", "address", "--dir", beta.folder, "--host", f"{cloud.network}.9")
-        assert settings_of(beta.folder)["private_reads"]
+        assert "private_reads" not in settings_of(beta.folder)
     with Cloud(tmp_path / "restored", tls=False) as cloud:
         assert anonymous_status(cloud.found(verb=("restore", backup))["alpha"].folder) == 401
 
@@ -76,25 +76,24 @@ def test_joined_nodes_follow_private_reads_and_keep_them(tmp_path: Path) -> None
 
     with Cloud(tmp_path, tls=False) as processes:
         early = processes.add_machine("early")
-        with up("documents", home, "nodes=1") as notes:
-            assert "reads are open" in notes
-            assert "private_reads" not in join(early.folder)
-            assert join(tmp_path / "careful", "--private-reads")["private_reads"]
+        with up("documents", home, "nodes=1", "private_reads=false"):
+            assert join(early.folder)["private_reads"] is False
+            assert "private_reads" not in join(tmp_path / "careful", "--private-reads")
             early.start()
             assert anonymous_status(home / "n0") == 200
-        with up("documents", home, "nodes=1", "private_reads=true") as notes:
-            assert "reads are open" not in notes
+        with up("documents", home, "nodes=1") as notes:
+            assert f"sign in with the token in {home}/token" in notes
             for command in ["status"], ["events"], ["key", "list"], ["docs", "list"]:
                 refused = seedbed(*command, "--api", api_of(home / "n0"), status=None)
                 assert refused.returncode != 0 and "--token-file" in refused.out + refused.err
             seedbed("docs", "list", "--api", api_of(home / "n0"), "--token-file", home / "token")
-            assert join(tmp_path / "late")["private_reads"]
+            assert "private_reads" not in join(tmp_path / "late")
             wait_for("private reads at the joined node", lambda: anonymous_status(early.folder) == 401)
-        with up("documents", home, "nodes=1", "epoch=2"):
+        with up("documents", home, "nodes=1", "epoch=2", "private_reads=false"):
             wait_for("the new epoch", lambda: settings_of(early.folder)["epoch"] == 2)
     seedbed("backup", early.folder, tmp_path / "early.tar")
     seedbed("restore", tmp_path / "early.tar", tmp_path / "restored")
-    assert settings_of(tmp_path / "restored")["private_reads"]
+    assert "private_reads" not in settings_of(tmp_path / "restored")
 
 
 def test_bounded_recordings_replay_and_say_what_they_lack(tmp_path: Path) -> None:

@@ -267,15 +267,18 @@ impl Fixture {
     }
 
     pub(crate) fn ask(&self, node: u32, path: &str) -> Option<Value> {
-        self.ask_at(&self.api(node)?, path)
+        serde_json::from_str(&self.text(node, path)?).ok()
     }
 
-    pub(crate) fn ask_at(&self, api: &str, path: &str) -> Option<Value> {
-        serde_json::from_str(&read(api, path)?).ok()
+    /// Asks the node that has joined in this folder, with its own token.
+    pub(crate) fn ask_joined(&self, folder: &str, path: &str) -> Option<Value> {
+        let api = NodePlan::load(&self.path(&format!("{folder}/NODE.toml")), &self.registry).ok()?.file.api;
+        let token = self.read(&format!("{folder}/{}", api.token?));
+        serde_json::from_str(&read(&api.listen?.to_string(), path, token.trim())?).ok()
     }
 
     pub(crate) fn text(&self, node: u32, path: &str) -> Option<String> {
-        read(&self.api(node)?, path)
+        read(&self.api(node)?, path, &self.token())
     }
 
     /// Waits until these nodes are ready. On a busy machine, `seedbed up` may return before that.
@@ -513,8 +516,10 @@ fn finish(mut child: Child) -> CommandOutput {
     CommandOutput { code, out: out.join().unwrap_or_default(), err: err.join().unwrap_or_default() }
 }
 
-fn read(api: &str, path: &str) -> Option<String> {
-    agent().get(format!("http://{api}{path}")).call().ok()?.body_mut().read_to_string().ok()
+fn read(api: &str, path: &str, token: &str) -> Option<String> {
+    let request =
+        agent().get(format!("http://{api}{path}")).header("Authorization", format!("Bearer {token}"));
+    request.call().ok()?.body_mut().read_to_string().ok()
 }
 
 pub(crate) fn agent() -> Agent {

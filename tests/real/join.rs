@@ -1,7 +1,5 @@
 //! A machine joins a running cluster with one pasted line.
 
-use seedbed::scenarios::deploy::NodePlan;
-use seedbed::scenarios::run::Registry;
 use serde_json::Value;
 
 use crate::fixture::{Fixture, within};
@@ -16,8 +14,7 @@ fn token(fixture: &Fixture, node: u32) -> String {
 
 /// What a node that joined in this folder says of itself.
 fn status(fixture: &Fixture, folder: &str) -> Option<Value> {
-    let plan = NodePlan::load(&fixture.path(&format!("{folder}/NODE.toml")), &Registry::ours()).ok()?;
-    fixture.ask_at(&plan.file.api.listen?.to_string(), "/api/v1/status")
+    fixture.ask_joined(folder, "/api/v1/status")
 }
 
 /// Once it follows the leader of these voters. A busy machine may cause an election at any time, so each look asks them anew.

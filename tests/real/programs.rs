@@ -514,7 +514,7 @@ fn no_join_backup_or_scenario_supplies_a_list() {
     // It has an API token of its own, which neither its node nor the hub takes tasks with.
     let plan = NodePlan::load(&fixture.path("new/NODE.toml"), &Registry::ours()).expect("its file");
     let own = plan.file.api.listen.expect("an HTTP API").to_string();
-    within("its API", || fixture.ask_at(&own, "/api/v1/status"));
+    within("its API", || fixture.ask_joined("new", "/api/v1/status"));
     fixture.write("task.json", r#"{"program": "say", "values": {"word": "x"}}"#);
     for (api, told) in [(own, "this node is a worker"), (fixture.api(0).expect("an HTTP API"), "token")] {
         let refused = fixture.seedbed([

@@ -36,10 +36,12 @@ mod tests {
     use std::sync::Arc;
 
     use seedbed::contract::Subject;
-    use seedbed::transport::http::{HostedNode, HttpServer, Settings};
+    use seedbed::transport::http::{HostedNode, HttpServer, Settings, Token};
 
     use super::*;
     use crate::protocol::Parameters;
+
+    const TOKEN: &str = "a-token-for-this-test";
 
     #[test]
     fn a_real_node_tells_its_latest_rumour_over_http() {
@@ -48,11 +50,12 @@ mod tests {
             let config = Gossip::config(&Parameters::default(), 1).unwrap();
             let (node, handle) = HostedNode::alone(config, RESOURCES);
             assert_eq!(handle.command(Rumour(7)).await, Ok(Rumour(7)));
-            HttpServer::start(Settings::new(([127, 0, 0, 1], 0).into()), Arc::new(node)).await.unwrap()
+            let settings = Settings::new(([127, 0, 0, 1], 0).into()).with_token(Token::new(TOKEN).unwrap());
+            HttpServer::start(settings, Arc::new(node)).await.unwrap()
         });
         let mut stream = TcpStream::connect(server.address()).unwrap();
-        let request = b"GET /api/v1/rumour HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-        stream.write_all(request).unwrap();
+        let headers = format!("Host: localhost\r\nAuthorization: Bearer {TOKEN}\r\nConnection: close");
+        write!(stream, "GET /api/v1/rumour HTTP/1.1\r\n{headers}\r\n\r\n").unwrap();
         let mut answer = String::new();
         stream.read_to_string(&mut answer).unwrap();
         assert!(answer.starts_with("HTTP/1.1 200 OK\r\n") && answer.ends_with("\r\n\r\n7"), "{answer}");

@@ -15,7 +15,7 @@ struct Job {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let folder = std::env::args().nth(1).ok_or("usage: enums FOLDER")?;
-    let node = Node::builder().private_reads().create(&folder, System::Documents).await?;
+    let node = Node::create(&folder, System::Documents).await?;
     let jobs = node.collection_with::<Job>("jobs", &Schema::new().atomic("/state")).await?;
     jobs.put("backup", &Job { state: State::Running { worker: folder } }).await?;
     jobs.patch("backup", &serde_json::json!({ "state": State::Done { code: 0 } })).await?;

@@ -6,7 +6,7 @@ use seedbed_embed::Node;
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let folder = std::env::args().nth(1).ok_or("usage: leader FOLDER")?;
-    let node = Node::builder().private_reads().open(&folder).await?;
+    let node = Node::open(&folder).await?;
     let election = node.election("reports", Duration::from_secs(3))?;
     loop {
         let lead = election.campaign(&folder).await?;

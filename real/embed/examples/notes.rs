@@ -9,10 +9,9 @@ struct Note {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let folder = std::env::args().nth(1).ok_or("usage: notes FOLDER [TEXT]...")?;
-    let builder = Node::builder().private_reads();
-    let node = match (builder.clone().open(&folder).await, std::env::var("INVITATION")) {
-        (Err(Error::NoSuchNode(_)), Ok(invitation)) => builder.join(&folder, &invitation).await?,
-        (Err(Error::NoSuchNode(_)), Err(_)) => builder.create(&folder, System::Documents).await?,
+    let node = match (Node::open(&folder).await, std::env::var("INVITATION")) {
+        (Err(Error::NoSuchNode(_)), Ok(invitation)) => Node::join(&folder, &invitation).await?,
+        (Err(Error::NoSuchNode(_)), Err(_)) => Node::create(&folder, System::Documents).await?,
         (opened, _) => opened?,
     };
     let notes = node.collection::<Note>("notes").await?;

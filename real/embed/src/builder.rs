@@ -41,15 +41,14 @@ impl Builder {
         Self { listen: Some(address.into()), ..self }
     }
 
-    /// Sets `HOST:PORT` of a new node's HTTP API. The default is a free port on 127.0.0.1.
+    /// Sets `HOST:PORT` of a new node's HTTP API. The default is a free port on 127.0.0.1. Off loopback, the node signs a
+    /// certificate, and clients trust the file `ca.pem` of its folder.
     pub fn api(self, address: impl Into<String>) -> Self {
         Self { api: Some(address.into()), ..self }
     }
 
-    /// Lets reads of the HTTP API need the node's token. By default, every user of this machine can read all data there.
-    ///
-    /// A new node keeps that as `private_reads` in its file. With `open`, it holds whatever the file says.
-    /// If most voters have it, joined nodes restart with it, and keep it.
+    /// Lets reads of the HTTP API need the node's token, even if the node's file or the cluster that it joins has
+    /// `private_reads = false`. Without such a line, they need the token anyway.
     pub fn private_reads(self) -> Self {
         Self { options: EmbeddedOptions { private_reads: true, ..self.options }, ..self }
     }

@@ -17,6 +17,7 @@ use seedbed_client::{Bytes, Error};
 use serde_json::Value;
 
 use super::{Done, Verdict};
+use crate::deploy::local_node::LocalNode;
 
 /// An answer must begin within this time, unless the node passes its health checks.
 const ANSWER: Duration = Duration::from_secs(20);
@@ -28,13 +29,17 @@ const ANSWER_MAX: u64 = 16 << 20;
 /// The credentials of a client.
 #[derive(Args, Debug, Default)]
 pub struct Credentials {
-    /// A file with the node's API token, or with the key of a user. Requests that change something need it. If the API
-    /// listens on an address other than loopback, or the cluster has users or `private_reads`, reads need it, too.
+    /// A file with the node's API token, or with the key of a user. Default: the token of your own running node at that address,
+    /// if its cluster was started in the current folder.
     #[arg(long, value_name = "FILE", env = "SEEDBED_TOKEN_FILE", hide_env_values = true)]
     token_file: Option<PathBuf>,
-    /// For HTTPS: a PEM file with the certificates to trust. Default: those of the system.
+    /// For HTTPS: a PEM file with the certificates to trust. Default: the authority that Seedbed has made for such a node, else
+    /// those of the system.
     #[arg(long, value_name = "FILE", env = "SEEDBED_CA_FILE", hide_env_values = true)]
     ca_file: Option<PathBuf>,
+    /// Whether requests show no token at all, not even that of a local node.
+    #[arg(skip)]
+    is_anonymous: bool,
 }
 
 /// A node that a command talks to.
@@ -60,12 +65,27 @@ impl Credentials {
     /// Credentials from these files.
     #[must_use]
     pub const fn of(token_file: Option<PathBuf>, ca_file: Option<PathBuf>) -> Self {
-        Self { token_file, ca_file }
+        Self { token_file, ca_file, is_anonymous: false }
     }
 
     /// The same, for requests that must not show the token.
     pub fn without_token(&self) -> Self {
-        Self { token_file: None, ca_file: self.ca_file.clone() }
+        Self { token_file: None, ca_file: self.ca_file.clone(), is_anonymous: true }
+    }
+
+    /// The URL and the credentials for the node at `base`. What the user has not given comes from that node's folder, if it is a
+    /// [`LocalNode`].
+    fn completed_for(&self, base: String) -> (String, Self) {
+        let lacks_token = self.token_file.is_none() && !self.is_anonymous;
+        let lacks_authority = self.ca_file.is_none() && base.starts_with("https:");
+        let (token_file, ca_file) = (self.token_file.clone(), self.ca_file.clone());
+        match (lacks_token || lacks_authority).then(|| LocalNode::find(&base)).flatten() {
+            Some(node) => {
+                let token_file = if lacks_token { Some(node.token_file) } else { token_file };
+                (node.base, Self::of(token_file, ca_file.or(node.ca_file)))
+            }
+            None => (base, Self::of(token_file, ca_file)),
+        }
     }
 }
 
@@ -115,8 +135,8 @@ pub struct Endpoints {
 impl Endpoints {
     /// The file with the API token or the key of a user.
     #[must_use]
-    pub fn token_file(&self) -> Option<&Path> {
-        self.credentials.token_file.as_deref()
+    pub fn token_file(&self) -> Option<PathBuf> {
+        self.api.iter().find_map(|api| self.credentials.completed_for(base(api).ok()?).1.token_file)
     }
 
     /// A client for each node.
@@ -229,7 +249,7 @@ impl Client {
     /// # Errors
     /// If the address or a file is wrong.
     pub fn new(api: &str, credentials: &Credentials) -> anyhow::Result<Self> {
-        let base = base(api)?;
+        let (base, credentials) = credentials.completed_for(base(api)?);
         let token = credentials.token_file.as_deref().map(token).transpose()?;
         let trust = match base.starts_with("https:") {
             true => super::tls::trusting(credentials.ca_file.as_deref())?,

@@ -31,10 +31,11 @@ pub(super) struct Join {
     /// machine that leads to the cluster.
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<Address>,
-    /// Address of the node's HTTP API. Default: a free port on 127.0.0.1, which only this machine can reach.
+    /// Address of the node's HTTP API. Default: a free port on 127.0.0.1, which only this machine can reach. Off
+    /// loopback, the node signs a certificate, and clients trust the file `ca.pem` of its folder.
     #[arg(long, value_name = "HOST:PORT")]
     api: Option<Address>,
-    /// Let reads of the node's HTTP API need its token, even if the cluster does not set `private_reads`.
+    /// Let reads of the node's HTTP API need its token, even if the cluster sets `private_reads = false`.
     #[arg(long)]
     private_reads: bool,
     /// Join the cluster, but do not run the node.
@@ -54,6 +55,7 @@ impl Join {
         let dir = dir.unwrap_or_else(|| folder_of(&token.grant.cluster));
         let joiner = Joiner { dir, listen: self.listen.clone(), api: self.api.clone() };
         let joined = joiner.join(&token)?;
+        super::warn_of_git(&joiner.dir);
         if self.private_reads {
             set_private_reads(&joined.file)?;
         }

@@ -7,6 +7,7 @@ mod calibrate;
 pub mod client;
 mod down;
 mod events;
+mod git;
 mod join;
 mod key;
 mod node;
@@ -22,6 +23,7 @@ pub(crate) mod up;
 mod whatif;
 
 use clap::Subcommand;
+pub use git::warn_of_git;
 pub use node::run_node;
 pub use seedbed_framework::Cli;
 pub use seedbed_framework::commands::{

@@ -6,23 +6,24 @@ use std::path::Path;
 
 use seedbed_contract::settings;
 use seedbed_contract::settings::Bytes;
-use seedbed_runner::format::Document;
 
 use super::placement::NodeTable;
 use super::private_files::{failed, replace};
 use super::{ClusterFile, ClusterPlan, HomeError, NodeFile, NodePlan, written};
 
-/// The first line of the settings that a node hands to joined ones, if it has this setting. Earlier releases would refuse the key.
-pub(super) const PRIVATE_READS_MARK: &str = "# private_reads = true\n";
-pub(super) const PRIVATE_READS: &str = "private_reads = true\n";
+/// The first line of the settings that a node hands to joined ones, if its reads are open. As a comment, it leaves the settings of
+/// all voters equal, whatever each has chosen.
+pub(super) const OPEN_READS_MARK: &str = "# private_reads = false\n";
+pub(super) const OPEN_READS: &str = "private_reads = false\n";
 const RECORD_SIZES: RangeInclusive<Bytes> = Bytes(64 << 10)..=Bytes(1 << 40);
 const LOG_SIZES: RangeInclusive<Bytes> = Bytes(4 << 10)..=Bytes(1 << 40);
 
 settings! {
     /// Keys that are the same in both files.
     pub struct Additions {
-        /// If true, reads need the API token on loopback, too. Otherwise, every user of the machine can read there.
-        pub private_reads: bool = false;
+        /// If false, reads on loopback need no token, so every user of the machine can read all data. It has no effect with users,
+        /// `hosts` or `origins`.
+        pub private_reads: bool = true;
         /// Maximum size of all recordings of a node. Default: no bound.
         pub record_max: Option<Bytes> = None, in RECORD_SIZES;
         /// Maximum size of the files `log` and `log.old` in the folder of a node, together.
@@ -65,22 +66,18 @@ impl Additions {
         &plan.additions
     }
 
-    /// The text of a node's file with these keys. It leaves out defaults, so that earlier releases can still read it.
+    /// The text of a node's file with these keys. It leaves out defaults.
     #[must_use]
     pub fn document(&self, file: &NodeFile) -> String {
         written::document(&written::table(self), &written::table(&Self::default())) + &file.document()
     }
 }
 
-/// Sets `private_reads` in a node's file that this program has just written.
+/// Closes the reads in the file of a node that has just joined a cluster with open reads.
 ///
 /// # Errors
 /// If the file cannot be read or replaced.
 pub fn set_private_reads(file: &Path) -> Result<(), HomeError> {
-    let document = Document::load(file)?;
-    if document.read::<NodeKeys>()?.additions.private_reads {
-        return Ok(());
-    }
     let text = fs::read_to_string(file).map_err(|error| failed(file, error))?;
-    replace(file, format!("{PRIVATE_READS}{text}").as_bytes())
+    replace(file, text.replacen(&format!("\n{OPEN_READS}"), "\n", 1).as_bytes())
 }

@@ -57,6 +57,16 @@ impl Address {
     pub const fn port(&self) -> u16 {
         self.port
     }
+
+    /// The socket at which a server of this address listens. None if the host name is unknown here.
+    pub(super) fn socket(&self) -> Option<std::net::SocketAddr> {
+        std::net::ToSocketAddrs::to_socket_addrs(&self.to_string()).ok()?.next()
+    }
+
+    /// Whether only this machine can reach it.
+    pub(super) fn is_loopback(&self) -> bool {
+        self.socket().is_some_and(|socket| socket.ip().is_loopback())
+    }
 }
 
 impl FromStr for Address {

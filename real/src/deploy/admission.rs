@@ -13,10 +13,11 @@ use seedbed_runtime::identity::{
     self, Configuration, JoinError, KeyFileError, LIFETIME_MAX, SecretKey, Token, TokenParseError, Welcome,
 };
 
-use super::additions::{PRIVATE_READS, PRIVATE_READS_MARK};
+use super::additions::{OPEN_READS, OPEN_READS_MARK};
+use super::certificates::protect;
 use super::home::{HomeError, NODE_FILE};
-use super::private_files::{kept_key, kept_secret, make_folder, replace};
-use super::{Address, AddressError, NodePlan, ports};
+use super::private_files::{create_secrets_folder, kept_key, kept_secret, make_folder, replace};
+use super::{Address, AddressError, Api, NodePlan, ports, written};
 
 /// The file with the API token of a node that has joined.
 const TOKEN_FILE: &str = "token";
@@ -88,7 +89,7 @@ pub struct Joiner {
     /// Where it will listen for its peers; otherwise at a free port, at the address that leads to the
     /// cluster.
     pub listen: Option<Address>,
-    /// The address of its HTTP API; otherwise a free port of this machine.
+    /// The address of its HTTP API; otherwise a free port on loopback. Off loopback, the node gets a certificate.
     pub api: Option<Address>,
 }
 
@@ -112,7 +113,7 @@ impl Joiner {
         if file.exists() {
             return Err(AdmissionError::There(file));
         }
-        make_folder(&self.dir)?;
+        create_secrets_folder(&self.dir)?;
         let key = kept_key(&self.dir.join("key"))?;
         let listen = match &self.listen {
             Some(listen) => listen.clone(),
@@ -122,6 +123,9 @@ impl Joiner {
             Some(api) => api.clone(),
             None => ports::free("127.0.0.1", &[listen.port()])?,
         };
+        // Before the token is spent, because this can fail.
+        let mut api = Api { listen: Some(api), ..Api::default() };
+        protect(&self.dir, &token.grant.cluster, &mut api)?;
         let failed = |error| AdmissionError::Failed { what: "cannot join".into(), error };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
         let place = listen.to_string();
@@ -144,7 +148,7 @@ impl Joiner {
         file: &Path,
         cluster: &str,
         listen: &Address,
-        api: &Address,
+        api: &Api,
         welcome: &Welcome,
     ) -> Result<(), AdmissionError> {
         let data = self.dir.join("data");
@@ -178,7 +182,7 @@ fn admitted_address(welcome: &Welcome) -> Option<&str> {
 fn node_file(
     cluster: &str,
     listen: &Address,
-    api: &Address,
+    api: &Api,
     token_file: &str,
     welcome: &Welcome,
 ) -> Result<String, AdmissionError> {
@@ -187,8 +191,12 @@ fn node_file(
     let settings = settings_file(cluster, welcome.node.0, listen, &configuration)?;
     let mut file = format!("# Written by `seedbed join`.\n{settings}");
     // Writing into memory does not fail.
-    let _ = writeln!(file, "\n[api]\nlisten = {}", text(api));
-    let _ = writeln!(file, "token = {}", text(&token_file));
+    let api = Api { token: Some(token_file.into()), ..api.clone() };
+    let _ = write!(
+        file,
+        "\n[api]\n{}",
+        written::document(&written::table(&api), &written::table(&Api::default()))
+    );
     // Its own admission is among the statements; here it stands because every node's file names itself.
     let own = welcome.statements.iter().find_map(|signed| match &signed.statement {
         identity::Statement::Admission { node, key, .. } if *node == welcome.node => Some(key),
@@ -213,8 +221,8 @@ pub(super) fn settings_file(
     configuration: &Configuration,
 ) -> Result<String, AddressError> {
     let mut file = format!("cluster = {}\nnode = {node}\n", text(&cluster));
-    let settings = match configuration.settings.strip_prefix(PRIVATE_READS_MARK) {
-        Some(rest) => format!("{PRIVATE_READS}{rest}"),
+    let settings = match configuration.settings.strip_prefix(OPEN_READS_MARK) {
+        Some(rest) => format!("{OPEN_READS}{rest}"),
         None => configuration.settings.clone(),
     };
     let _ = writeln!(file, "listen = {}\n{}", text(listen), settings.trim_end());

@@ -1,6 +1,6 @@
 //! From the table `[api]` of a node's file to the settings of its HTTP server.
 
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
@@ -33,20 +33,6 @@ impl Api {
     }
 }
 
-impl NodePlan {
-    /// Whether every user of this machine can read through the node's API.
-    pub(crate) fn has_open_reads(&self) -> bool {
-        let socket =
-            self.file.api.listen.as_ref().and_then(|api| api.to_string().to_socket_addrs().ok()?.next());
-        let is_on_loopback = socket.is_some_and(|socket| socket.ip().is_loopback());
-        is_on_loopback && !self.guards_reads_on_loopback() && !self.file.has_users()
-    }
-
-    fn guards_reads_on_loopback(&self) -> bool {
-        self.additions.private_reads || !self.file.api.hosts.is_empty() || !self.file.api.origins.is_empty()
-    }
-}
-
 pub(super) fn check_pair(
     cert: Option<&Spanned<String>>,
     key: Option<&Spanned<String>>,
@@ -58,7 +44,7 @@ pub(super) fn check_pair(
 }
 
 /// The settings of the HTTP server, if the node has one.
-pub(super) async fn settings(plan: &NodePlan, log: &Log) -> Result<Option<Settings>, ServeError> {
+pub(super) async fn settings(plan: &NodePlan) -> Result<Option<Settings>, ServeError> {
     let Some(address) = &plan.file.api.listen else { return Ok(None) };
     let socket = resolved(address).await?;
     let mut settings = Settings::new(socket);
@@ -72,18 +58,14 @@ pub(super) async fn settings(plan: &NodePlan, log: &Log) -> Result<Option<Settin
     let api = &plan.file.api;
     settings.names.extend(api.hosts.iter().map(|host| host.value.clone()));
     settings.origins = api.origins.iter().map(|origin| origin.value.clone()).collect();
-    settings.is_shared = plan.guards_reads_on_loopback();
-    if let Some(name) = &plan.file.api.token {
-        settings = settings.with_token(token(&plan.path(name))?);
-    }
+    // A proxy or a page would pass on the requests of other machines.
+    settings.has_open_reads = !plan.additions.private_reads && api.hosts.is_empty() && api.origins.is_empty();
+    let token_file = api.token.as_ref().ok_or(ServeError::NoToken)?;
+    settings = settings.with_token(token(&plan.path(token_file))?);
     if let (Some(cert), Some(key)) = (&api.cert, &api.key) {
         settings.certificate = Some(Certificate::load(plan.path(cert), plan.path(key))?);
     } else if !socket.ip().is_loopback() && !api.plain {
-        let unencrypted = ServeError::Unencrypted(address.clone());
-        if plan.file.has_users() || plan.has_cluster_key {
-            return Err(unencrypted);
-        }
-        log.warn(unencrypted);
+        return Err(ServeError::Unencrypted(address.clone()));
     }
     Ok(Some(settings))
 }

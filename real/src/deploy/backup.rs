@@ -24,6 +24,7 @@ use seedbed_runtime::store::StoreError;
 use seedbed_runtime::store::log as store;
 use seedbed_runtime::store::pack::{self, Pinned};
 
+use super::certificates::{AUTHORITY_KEY, CA_FILE, CERTIFICATE, CERTIFICATE_KEY};
 use super::home::{CLUSTER_KEY, NODE_FILE};
 use super::keyring::KeyFiles;
 use super::returning::Doubt;
@@ -206,10 +207,14 @@ fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo
                 ("token", "the API token"),
                 ("secret", "the secret of the members"),
                 (CLUSTER_KEY, "the cluster key"),
+                (AUTHORITY_KEY, "the key of the certificate authority"),
             ] {
                 if copy(&folder.join(name), &files.join(name))? {
                     secrets.push(what.to_owned());
                 }
+            }
+            if files.join(AUTHORITY_KEY).exists() {
+                copy(&folder.join(CA_FILE), &files.join(CA_FILE))?;
             }
             node_backup::copy_credentials(&folder.join("token"), &files)?;
             let nodes = Home::at(folder).nodes(registry)?;
@@ -238,7 +243,9 @@ fn gather(folder: &Path, stage: &Path, registry: &Registry) -> Result<BackupInfo
         gather_node(plan, &to)?;
         secrets.push(format!("the secret key of node {}", *plan.file.node));
         if name != "." {
-            copy(&plan.path(NODE_FILE), &to.join(NODE_FILE))?;
+            for name in [NODE_FILE, CA_FILE, CERTIFICATE, CERTIFICATE_KEY] {
+                copy(&plan.path(name), &to.join(name))?;
+            }
         } else {
             secrets.extend(node_backup::gather(plan, &to)?);
         }
@@ -454,7 +461,7 @@ pub fn restore_above(
 
 fn unpack(entries: tar::Entries<'_, &File>, folder: &Path, archive: &Path) -> Result<(), BackupError> {
     let invalid = |what: &str| BackupError::Invalid { path: archive.to_owned(), what: what.into() };
-    make(folder)?;
+    super::private_files::create_secrets_folder(folder)?;
     for entry in entries {
         let mut entry = entry.map_err(failed(archive))?;
         let name = entry.path().map_err(failed(archive))?.into_owned();
@@ -545,7 +552,7 @@ fn described(text: &str) -> Option<BackupInfo> {
 fn forget_keys(folder: &Path, info: &BackupInfo) -> Result<(), BackupError> {
     let ties = ["key", "key.next", NODE_FILE, "data/roster.json", "data/addresses.json"];
     let ties = info.nodes.iter().flat_map(|node| ties.map(|name| folder.join(node).join(name)));
-    for path in ties.chain([folder.join("token")]) {
+    for path in ties.chain(["token", AUTHORITY_KEY, CA_FILE].map(|name| folder.join(name))) {
         match fs::remove_file(&path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(&path)(error)),
             _ => {}

@@ -57,17 +57,16 @@ settings! {
         pub s3: bool = false;
         /// Port of node 0 for S3. The other nodes use the next ports. Default: 70 above `api_port`, or free ports if that is 0.
         pub s3_port: Option<Spanned<u16>> = None;
-        /// Host names by which clients reach the HTTP APIs through a reverse proxy. As soon as one is set, reads need the
-        /// token, too.
+        /// Host names by which clients reach the HTTP APIs through a reverse proxy.
         pub api_hosts: Vec<Spanned<String>> = Vec::new(), in 0..=NAMES_MAX;
-        /// Origins whose pages may use the HTTP APIs, such as `https://app.example.org`. As soon as one is set, reads need
-        /// the token, too.
+        /// Origins whose pages may use the HTTP APIs, such as `https://app.example.org`.
         pub api_origins: Vec<Spanned<String>> = Vec::new(), in 0..=NAMES_MAX;
         /// PEM file with the certificate chain of the HTTP APIs, relative to this file. With it, they speak HTTPS only.
+        /// Default: that of the last start; else off loopback, one that the cluster signs itself.
         pub api_cert: Option<Spanned<String>> = None, in 1..=4096;
         /// PEM file with the private key of that certificate.
         pub api_key: Option<Spanned<String>> = None, in 1..=4096;
-        /// If true, the HTTP APIs may do without TLS on other addresses than loopback.
+        /// If true, the HTTP APIs do without TLS, unless `api_cert` is set.
         pub api_plain: bool = false;
         /// Limits and timeouts of the nodes.
         pub limits: Limits = Limits::default();

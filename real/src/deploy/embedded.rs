@@ -16,7 +16,7 @@ use super::home::{TOKEN, forget_process};
 use super::log::Log;
 pub use super::log::LogSink;
 use super::owner::Owner;
-use super::private_files::{kept_key, kept_secret, make_folder, replace};
+use super::private_files::{create_secrets_folder, kept_key, kept_secret, replace};
 use super::serve::live;
 use super::{
     Address, Api, HomeError, Limits, LogLevel, Member, NodeFile, NodePlan, ServeError, ServiceTable, Site,
@@ -89,10 +89,12 @@ pub fn serve_embedded(
 /// # Errors
 /// If the folder cannot be written.
 pub fn create_cluster(folder: &Path, protocol: &str, listen: Address, api: Address) -> Result<(), HomeError> {
-    make_folder(folder)?;
+    create_secrets_folder(folder)?;
     let key = kept_key(&folder.join("key"))?;
     kept_secret(&folder.join(TOKEN))?;
     let keys = vec![key.public().to_string().into()];
+    let mut api = Api { listen: Some(api), token: Some(TOKEN.into()), ..Api::default() };
+    super::certificates::protect(folder, protocol, &mut api)?;
     let file = NodeFile {
         cluster: protocol.to_owned().into(),
         epoch: 1,
@@ -104,7 +106,7 @@ pub fn create_cluster(folder: &Path, protocol: &str, listen: Address, api: Addre
         key: "key".into(),
         data: "data".into(),
         listen: listen.clone(),
-        api: Api { listen: Some(api), token: Some(TOKEN.into()), ..Api::default() },
+        api,
         member: vec![Member { index: 0u32.into(), address: listen, keys, voter: true }],
         limits: Limits::default(),
         record: None,

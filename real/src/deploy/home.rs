@@ -2,9 +2,10 @@
 //!
 //! ```text
 //! lock          held while nodes are started or stopped
-//! token         what whoever changes the state of a node must know
+//! token         what the requests to the nodes must show
 //! secret        what the members alone know, if their protocol has such a parameter
 //! cluster-key   the keys that wrap the keys of files
+//! ca.pem        what clients trust, if `up` signs the certificates of the APIs; its key is `authority.key`
 //! n0/NODE.toml  everything about node 0, written anew at each start
 //! n0/programs.toml  the programs that its worker may run, if there are any
 //! n0/key        its secret key, kept
@@ -27,8 +28,9 @@ use seedbed_runtime::identity::KeyFileError;
 use seedbed_sort::ColdSort;
 
 use super::change::Change;
+use super::cluster_tls::ClusterTls;
 use super::ports::Ports;
-use super::private_files::{failed, kept_key, kept_secret, make_folder, replace};
+use super::private_files::{create_secrets_folder, failed, hide_from_git, kept_key, kept_secret, replace};
 use super::running::locked_store;
 use super::stored::StoredService;
 use super::{Address, Api, ClusterPlan, Member, NodeFile, NodePlan, Process};
@@ -105,6 +107,8 @@ pub struct HomeLock(#[allow(dead_code)] File);
 
 /// The name of the file that describes a node, in its folder.
 pub const NODE_FILE: &str = "NODE.toml";
+/// Holds the folders of the clusters for which `up` was given none.
+pub(crate) const USUAL_HOMES: &str = ".seedbed";
 pub(super) const TOKEN: &str = "token";
 /// Follows the name of a token file, for the file in which a cloud keeps its current token and secret.
 pub const CREDENTIALS_SUFFIX: &str = ".credentials";
@@ -141,7 +145,7 @@ impl Home {
     /// # Errors
     /// If somebody does that already, or the system refuses.
     pub fn lock(&self) -> Result<HomeLock, HomeError> {
-        make_folder(&self.path)?;
+        create_secrets_folder(&self.path)?;
         let path = self.path.join("lock");
         let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path);
         let file = file.map_err(|error| failed(&path, error))?;
@@ -314,7 +318,9 @@ impl Home {
         let (mut node_folders, mut members) = (Vec::new(), Vec::new());
         for index in 0..*plan.file.nodes {
             let folder = self.folder(index);
-            make_folder(&folder)?;
+            create_secrets_folder(&folder)?;
+            // An earlier release or a restore may have made the folder.
+            hide_from_git(&folder)?;
             let key = kept_key(&folder.join("key"))?;
             let last = known(index).map(|node| &node.file);
             let (address, listen, api) = match plan.placements.get(index as usize) {
@@ -333,6 +339,7 @@ impl Home {
             });
             node_folders.push(NodeFolder { index, folder, listen, api });
         }
+        let tls = ClusterTls::choose(&self.path, plan, &node_folders, known(0), warn)?;
         for node_folder in &node_folders {
             let last = known(node_folder.index).and_then(|node| node.file.api.s3.as_ref());
             let s3 = plan
@@ -343,7 +350,7 @@ impl Home {
                     None => ports.settle(*first, node_folder.index, last),
                 })
                 .transpose()?;
-            write_node(plan, node_folder, s3, &members)?;
+            write_node(plan, node_folder, s3, &members, &tls)?;
             super::programs::write_programs(plan, &node_folder.folder)?;
         }
         Ok(node_folders)
@@ -543,7 +550,7 @@ pub(super) fn forget_process(folder: &Path) {
 }
 
 /// The number in the name of a node's folder.
-fn index_of(folder: &Path) -> Option<u32> {
+pub(super) fn index_of(folder: &Path) -> Option<u32> {
     folder.file_name()?.to_str()?.strip_prefix('n')?.parse().ok()
 }
 
@@ -564,6 +571,7 @@ fn write_node(
     node_folder: &NodeFolder,
     s3: Option<Address>,
     members: &[Member],
+    tls: &ClusterTls,
 ) -> Result<(), HomeError> {
     let mut file = NodeFile {
         cluster: plan.name.clone().into(),
@@ -588,9 +596,11 @@ fn write_node(
         faults: plan.file.faults,
         log: plan.file.log,
     };
+    tls.name_given_certificate(&mut file.api);
     if let Some(placement) = plan.placements.get(node_folder.index as usize) {
         placement.complete_folder(&node_folder.folder, &mut file.api)?;
     }
+    tls.sign(node_folder, &mut file.api)?;
     let head = "# Written by `seedbed up`, which overwrites this file at each start.\n";
     replace(&node_folder.node_path(), format!("{head}{}", plan.additions.document(&file)).as_bytes())
 }

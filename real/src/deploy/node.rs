@@ -13,7 +13,7 @@ use seedbed_runner::run::guests::GuestName;
 use seedbed_runtime::http::axum::http::uri::Authority;
 use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Roster, RosterService, SecretKey, Validity};
 
-use super::additions::{Additions, NodeKeys, PRIVATE_READS_MARK};
+use super::additions::{Additions, NodeKeys, OPEN_READS_MARK};
 use super::background::Revoked;
 use super::log_hook::{LogHooks, add_cloud_flags};
 use super::policies::{self, AgreedPolicies};
@@ -74,21 +74,17 @@ settings! {
         pub listen: Option<Address> = None;
         /// Address at which the node serves its files through S3, with the certificate of the API. Default: no S3.
         pub s3: Option<Address> = None;
-        /// File with the API token, which requests need to change something. Without it, the node refuses
-        /// such requests.
+        /// File with the API token, which requests must show. Required with `listen`.
         pub token: Option<String> = None, in 1..=4096;
-        /// Host names by which clients reach the API through a reverse proxy. As soon as one is set, reads need the token,
-        /// too.
+        /// Host names by which clients reach the API through a reverse proxy.
         pub hosts: Vec<Spanned<String>> = Vec::new(), in 0..=NAMES_MAX;
-        /// Origins whose pages may use the API, such as `https://app.example.org`. As soon as one is set, reads need the
-        /// token, too.
+        /// Origins whose pages may use the API, such as `https://app.example.org`.
         pub origins: Vec<Spanned<String>> = Vec::new(), in 0..=NAMES_MAX;
         /// PEM file with the certificate chain. With it, the API speaks HTTPS only. The node reads it again when it changes.
         pub cert: Option<Spanned<String>> = None, in 1..=4096;
         /// PEM file with the private key of that certificate.
         pub key: Option<Spanned<String>> = None, in 1..=4096;
-        /// If true, the API may do without TLS on another address than loopback. Otherwise, the node warns of that, and a
-        /// node with users does not start.
+        /// If true, the API may do without TLS on another address than loopback. Otherwise, such a node does not start.
         pub plain: bool = false;
     }
 }
@@ -331,13 +327,13 @@ impl NodePlan {
 
     /// The node as its roster service takes it.
     pub(super) fn identity(&self, key: SecretKey) -> identity::Node {
-        let private_reads = if self.additions.private_reads { PRIVATE_READS_MARK } else { "" };
+        let mark = if self.additions.private_reads { "" } else { OPEN_READS_MARK };
         identity::Node {
             cluster: self.file.cluster.value.clone(),
             node: NodeId(*self.file.node),
             key,
             members: self.members(),
-            settings: format!("{private_reads}{}", self.file.shared()),
+            settings: format!("{mark}{}", self.file.shared()),
         }
     }
 

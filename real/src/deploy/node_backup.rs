@@ -9,6 +9,7 @@ use seedbed_runner::run::quoted;
 
 use super::additions::NodeKeys;
 use super::backup::{BackupError, copy, copy_required, failed, write};
+use super::certificates::{CA_FILE, CERTIFICATE, CERTIFICATE_KEY};
 use super::home::{CLUSTER_KEY, NODE_FILE};
 use super::private_files::replace;
 use super::returning::Doubt;
@@ -16,21 +17,12 @@ use super::{CREDENTIALS_SUFFIX, NodeFile, NodePlan};
 
 const TOKEN: &str = "token";
 const AUTHORITY: &str = "authority";
-const AUTHORITY_CERTIFICATE: &str = "ca.pem";
 const ENVIRONMENT: &str = "env";
 /// What the commands of a cloud may have written into the folder of a node, beside the files that `NODE.toml` names.
-const CLOUD_FILES: [&str; 8] = [
-    "secret",
-    CLUSTER_KEY,
-    AUTHORITY,
-    AUTHORITY_CERTIFICATE,
-    ENVIRONMENT,
-    "founded",
-    "seeks-vote",
-    "invitation",
-];
-/// The certificate of the API and its key, if the cloud has signed it.
-const SIGNED_CERTIFICATE: [&str; 2] = ["cert.pem", "cert.key"];
+const CLOUD_FILES: [&str; 8] =
+    ["secret", CLUSTER_KEY, AUTHORITY, CA_FILE, ENVIRONMENT, "founded", "seeks-vote", "invitation"];
+/// The certificate of the API and its key, if Seedbed has signed it.
+const SIGNED_CERTIFICATE: [&str; 2] = [CERTIFICATE, CERTIFICATE_KEY];
 /// The copies of any other certificate and its key.
 const OWN_CERTIFICATE: [&str; 2] = ["own-cert.pem", "own-cert.key"];
 const HEAD: &str = "# Written by `seedbed backup`: its paths name the files of the backup.\n";
@@ -59,6 +51,8 @@ pub(super) fn gather(plan: &NodePlan, to: &Path) -> Result<Vec<String>, BackupEr
             // Another program may renew these files, so a restored node uses them if they still exist.
             file.api = file.api.with_certificate_in(&plan.home);
             copies = OWN_CERTIFICATE;
+        } else if !plan.is_cloud() {
+            copy(&plan.path(CA_FILE), &to.join(CA_FILE))?;
         }
         for (name, copy) in names.into_iter().zip(copies) {
             copy_required(&plan.path(name), &to.join(copy))?;
@@ -120,7 +114,7 @@ fn write_environment(file: &NodeFile, stage: &Path, folder: &Path) -> Result<(),
     let Some(api) = &file.api.listen else { return Ok(()) };
     let mut text = format!("export SEEDBED_API={}\n", quoted(&format!("{}://{api}", file.api.scheme())));
     let is_signed = file.api.cert.as_ref().is_some_and(|cert| cert.value == SIGNED_CERTIFICATE[0]);
-    let authority = is_signed.then_some(("SEEDBED_CA_FILE", AUTHORITY_CERTIFICATE));
+    let authority = is_signed.then_some(("SEEDBED_CA_FILE", CA_FILE));
     for (variable, name) in [("SEEDBED_TOKEN_FILE", TOKEN)].into_iter().chain(authority) {
         if stage.join(name).exists() {
             let path = folder.join(name);

@@ -11,6 +11,7 @@ use super::HomeError;
 
 /// The random bytes in a token or a secret.
 const SECRET_BYTES: usize = 32;
+const GITIGNORE: &str = "# Written by Seedbed: this folder holds secrets.\n*\n";
 
 pub(super) fn failed(path: &Path, error: io::Error) -> HomeError {
     HomeError::Failed { path: path.into(), error }
@@ -22,6 +23,25 @@ pub(super) fn failed(path: &Path, error: io::Error) -> HomeError {
 /// If the system refuses.
 pub fn make_folder(path: &Path) -> Result<(), HomeError> {
     create_folder(path).map_err(|error| failed(path, error))
+}
+
+/// Makes a folder for secrets, with a `.gitignore` that keeps all of it out of git. A folder that exists already gets none: it may
+/// be the user's, whose other files git must still see.
+///
+/// # Errors
+/// If the system refuses.
+pub fn create_secrets_folder(path: &Path) -> Result<(), HomeError> {
+    if path.is_dir() {
+        return Ok(());
+    }
+    make_folder(path)?;
+    hide_from_git(path)
+}
+
+/// Gives a folder that belongs to Seedbed a `.gitignore`, unless it has one.
+pub(crate) fn hide_from_git(folder: &Path) -> Result<(), HomeError> {
+    let path = folder.join(".gitignore");
+    if path.exists() { Ok(()) } else { replace(&path, GITIGNORE.as_bytes()) }
 }
 
 /// The node key in a file. The first call draws it.

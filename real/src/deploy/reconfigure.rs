@@ -11,7 +11,7 @@ use seedbed_runner::format::Document;
 use seedbed_runner::run::Registry;
 use seedbed_runtime::identity::{Configuration, FIRST_JOINED, RosterService};
 
-use super::additions::{Additions, PRIVATE_READS_MARK};
+use super::additions::{Additions, OPEN_READS_MARK};
 use super::admission::settings_file;
 use super::home::NODE_FILE;
 use super::log::Log;
@@ -32,8 +32,7 @@ pub(super) async fn reconfigured(
     loop {
         let voters = plan.file.member.iter().filter(|member| member.voter).count();
         let mut told = configurations.borrow_and_update().clone();
-        let private_voters =
-            told.values_mut().map(take_private_reads).filter(|is_private| *is_private).count();
+        let private_voters = told.values_mut().map(take_open_reads).filter(|is_open| !is_open).count();
         // Voters can close the reads of this node, but only its owner opens them again.
         let private_reads = plan.additions.private_reads || 2 * private_voters > voters;
         let additions = Additions { private_reads, ..plan.additions.clone() };
@@ -75,11 +74,15 @@ fn adopt(
         .map_err(|error| error.to_string())
 }
 
-/// Removes that setting, and returns it. Voters may differ in it, and still agree on their configuration.
-fn take_private_reads(configuration: &mut Configuration) -> bool {
-    let Some(rest) = configuration.settings.strip_prefix(PRIVATE_READS_MARK) else { return false };
-    configuration.settings = rest.into();
-    true
+/// Removes the mark about reads, and returns whether they are open. Voters may differ in it, and still agree on their configuration.
+fn take_open_reads(configuration: &mut Configuration) -> bool {
+    /// Release 0.2.5 marks the opposite. Its default is to be open, which closed nodes must not follow.
+    const EARLIER_MARK: &str = "# private_reads = true\n";
+    let settings = &configuration.settings;
+    let is_open = settings.starts_with(OPEN_READS_MARK);
+    let rest = settings.strip_prefix(OPEN_READS_MARK).or_else(|| settings.strip_prefix(EARLIER_MARK));
+    configuration.settings = rest.unwrap_or(settings).into();
+    is_open
 }
 
 /// The configuration that more than half of the voters have.
@@ -96,7 +99,7 @@ fn adopted(
     let before = &plan.file;
     let [mine, theirs] = [roster_service.configuration(), configuration.clone()].map(|mut configuration| {
         configuration.members.retain(|member| member.node.0 != *before.node);
-        take_private_reads(&mut configuration);
+        take_open_reads(&mut configuration);
         configuration
     });
     if mine == theirs || plan.is_cloud() && as_in_use(mine, roster_service) == theirs {

@@ -155,9 +155,16 @@ pub enum ServeError {
     /// Secrets would cross the network as plain text.
     #[error(
         "other machines can reach the HTTP API at {0} without TLS: set `cert` and `key` in `[api]`, or `plain = true` if \
-         the network is safe (in a cluster file: `api_cert`, `api_key`, `api_plain`)"
+         a proxy or the network encrypts the traffic. `seedbed up` makes certificates if it starts the whole cluster; its keys \
+         are `api_cert`, `api_key` and `api_plain`"
     )]
     Unencrypted(Address),
+    /// Nobody could use its API.
+    #[error(
+        "the HTTP API needs a token: write one with `(umask 077; openssl rand -hex 32 > token)` in the folder of the node, and \
+         add `token = \"token\"` to `[api]` in its file"
+    )]
+    NoToken,
     /// Its token file holds no token.
     #[error("{} contains no valid token: expected one line with at least 16 letters and digits", .0.display())]
     Token(PathBuf),
@@ -493,7 +500,7 @@ async fn start(
     if data.roster_service.is_outdated() {
         return Err(returning::note_outdated(plan, log));
     }
-    let settings = api::settings(plan, log).await?;
+    let settings = api::settings(plan).await?;
     let listener = listen(&file.listen).await?;
     if let Some(hooks) = hooks {
         // This late, because a start that fails must not forget how the last life has ended. No peer waits for this node yet.
@@ -540,7 +547,7 @@ async fn start(
         hooks,
     };
     let lives = Lives { site: site.clone() };
-    let monitor = Monitor::new(site.clone(), shared.peers.clone());
+    let monitor = Monitor::new(site.clone(), shared.peers.clone(), &operations);
     tokio::spawn(monitor.map_err(|error| ServeError::System(error.to_string()))?.run());
     let roster = roster_service.clone();
     tokio::spawn(duplicate::log_earlier_copy(roster.clone(), log.clone()));

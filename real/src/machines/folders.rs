@@ -1,22 +1,18 @@
 //! The folders of the nodes of one run, with fresh keys, a fresh token and a fresh certificate.
 
-use std::fs::{self, DirBuilder};
-use std::hash::{BuildHasher, RandomState};
-use std::os::unix::fs::DirBuilderExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use rustls::pki_types::CertificateDer;
 use seedbed_contract::Duration;
-use seedbed_runner::__private::{pack_experiment, remove_while_in_use};
+use seedbed_runner::__private::{create_temporary_folder, pack_experiment, remove_while_in_use};
 use seedbed_runner::run::driver::{CORES_MAX, Plan};
 use seedbed_runner::run::{Experiment, Job};
 use serde::{Deserialize, Serialize};
 
-use super::certificate::{Certified, pem, self_signed};
-use crate::deploy::additions::Additions;
 use crate::deploy::placement::MachinesFile;
-use crate::deploy::private_files::{kept_key, kept_secret};
+use crate::deploy::private_files::{hide_from_git, kept_key, kept_secret};
 use crate::deploy::{Api, Limits, Member, NodeFile};
 
 // The command sends these files,
@@ -58,13 +54,13 @@ pub(super) struct PrivateFolder(PathBuf);
 
 impl PrivateFolder {
     pub(super) fn create_in(parent: &Path) -> Result<Self> {
-        let path =
-            std::path::absolute(parent)?.join(format!("seedbed-run-{:016x}", RandomState::new().hash_one(0)));
-        // This fails if the folder exists, so no folder of somebody else is ever removed.
-        DirBuilder::new().mode(0o700).create(&path).with_context(|| {
+        let path = create_temporary_folder(parent, "seedbed-run-").with_context(|| {
             format!("cannot create a folder in {}: set TMPDIR to a writable folder", parent.display())
         })?;
-        Ok(Self(path))
+        let folder = Self(path);
+        // It gets keys, and TMPDIR may lie in a repository.
+        hide_from_git(folder.path())?;
+        Ok(folder)
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -90,8 +86,10 @@ pub(super) fn for_run(
 ) -> Result<(Vec<Files>, Access)> {
     let placements = &machines.placements[..plan.setup.nodes as usize];
     let token = kept_secret(&private.join(TOKEN))?;
-    let Certified { certificate, key } =
-        self_signed(placements.iter().map(|placement| placement.api.host()))?;
+    let hosts = placements.iter().map(|placement| placement.api.host().trim_matches(['[', ']']).to_owned());
+    // It is valid from 1975 to 4096, so wrong clocks do no harm.
+    let rcgen::CertifiedKey { cert, signing_key } =
+        rcgen::generate_simple_self_signed(hosts.collect::<Vec<_>>())?;
     let run = postcard::to_allocvec(&Run {
         experiment: pack_experiment(experiment),
         point: job.point,
@@ -140,17 +138,14 @@ pub(super) fn for_run(
             log: machines.file.log,
         };
         let files = [
-            (
-                NODE_FILE,
-                Additions { private_reads: true, ..Additions::default() }.document(&file).into_bytes(),
-            ),
+            (NODE_FILE, file.document().into_bytes()),
             (RUN, run.clone()),
             (KEY, fs::read(key_path(index))?),
             (TOKEN, token.clone().into_bytes()),
-            (CERTIFICATE, pem("CERTIFICATE", &certificate)),
-            (CERTIFICATE_KEY, pem("PRIVATE KEY", &key)),
+            (CERTIFICATE, cert.pem().into_bytes()),
+            (CERTIFICATE_KEY, signing_key.serialize_pem().into_bytes()),
         ];
         folders.push(files.map(|(name, content)| (name.to_owned(), content)).into());
     }
-    Ok((folders, Access { token, certificate: certificate.into(), timeout: timeout.into() }))
+    Ok((folders, Access { token, certificate: cert.into(), timeout: timeout.into() }))
 }

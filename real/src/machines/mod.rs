@@ -11,7 +11,6 @@
 
 mod agent;
 mod api;
-mod certificate;
 mod clocks;
 mod conduct;
 mod echo;

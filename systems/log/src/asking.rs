@@ -12,7 +12,7 @@ pub async fn ask_log<P: Subject>(
     log: &Parameters,
     command: P::Command,
 ) -> Result<P::Reply, Problem> {
-    if command_timeout(api) < log.patience.into() {
+    if command_timeout(api) < std::time::Duration::from(log.patience) {
         api.ask(command).await
     } else {
         ask_transfer(api, command).await

@@ -25,16 +25,20 @@ fn refuses_anonymous_reads(node: &Node) -> bool {
 }
 
 #[test]
-fn private_reads_hold_for_each_way_to_start_and_new_nodes_keep_them() {
+fn reads_are_private_unless_the_file_opens_them_and_the_application_agrees() {
     run("private", |folder| async move {
         let private = || Node::builder().private_reads();
-        let open = Node::create(folder.join("open"), System::Documents).await?;
+        let created = Node::create(folder.join("open"), System::Documents).await?;
+        assert!(refuses_anonymous_reads(&created));
+        assert!(refuses_anonymous_reads(
+            &Node::join(folder.join("early"), &created.invite(HOUR).await?).await?
+        ));
+        created.stop().await?;
+        edit(&folder.join("open"), "\nnode = 0", "\nnode = 0\nprivate_reads = false");
+        let open = Node::open(folder.join("open")).await?;
         assert!(!refuses_anonymous_reads(&open));
-        private().join(folder.join("joined"), &open.invite(HOUR).await?).await?.stop().await?;
-        private().create(folder.join("created"), System::Documents).await?.stop().await?;
-        for name in ["joined", "created"] {
-            assert!(refuses_anonymous_reads(&Node::open(folder.join(name)).await?), "{name}");
-        }
+        private().join(folder.join("careful"), &open.invite(HOUR).await?).await?.stop().await?;
+        assert!(refuses_anonymous_reads(&Node::open(folder.join("careful")).await?));
         open.stop().await?;
         assert!(refuses_anonymous_reads(&private().open(folder.join("open")).await?));
         Ok(())

@@ -16,8 +16,11 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_runner::run::Registry;
 
 use super::{Done, Verdict, assignment, print};
-use crate::deploy::additions::Additions;
-use crate::deploy::{ClusterPlan, Home, HomeError, NodeFolder, Signals, require_files_for_members};
+use crate::deploy::certificates::{CA_FILE, is_signed_by_seedbed};
+use crate::deploy::private_files::hide_from_git;
+use crate::deploy::{
+    ClusterPlan, Home, HomeError, NodeFolder, NodePlan, Signals, USUAL_HOMES, require_files_for_members,
+};
 pub(super) use fleet::STOP;
 use fleet::{Fleet, ending};
 pub(super) use poller::StatusPoller;
@@ -78,11 +81,13 @@ impl Up {
         // Heard from now on, so that no node is left behind.
         let signals = Signals::listen().context("cannot listen for signals")?;
         let _lock = home.lock()?;
+        if self.dir.is_none() {
+            // This folder is Seedbed's, even if an earlier release has made it.
+            hide_from_git(home.path())?;
+        }
         // Nodes of a detached cluster that have ended join those that still run.
         let stopped = if self.detach { home.stopped(&plan, registry).map_err(told)? } else { Vec::new() };
         let joins = !stopped.is_empty() && !home.live_nodes()?.is_empty();
-        let earlier = home.nodes(registry).unwrap_or_default();
-        let was_private = earlier.first().is_some_and(|node| Additions::of_node(node).private_reads);
         let folders = if joins {
             stopped
         } else {
@@ -93,13 +98,9 @@ impl Up {
         for warning in nodes.first().map(|node| node.flaw_warnings(registry)).unwrap_or_default() {
             warn(&warning);
         }
-        if nodes.iter().any(|node| *node.file.node < *plan.file.nodes && node.has_open_reads()) {
-            if was_private {
-                warn("this start lacks `private_reads`, which the last one had");
-            }
-            note(
-                "reads are open to every user of this machine; with `private_reads = true`, they need the token",
-            );
+        super::warn_of_git(home.path());
+        if let Some(node) = nodes.first() {
+            note(access_note(&home, node));
         }
         let poller = StatusPoller::of(&home, nodes.first());
         let start = SystemTime::now();
@@ -174,9 +175,20 @@ impl Up {
     }
 }
 
+/// How to get into the cluster in this folder, of which this node is one.
+fn access_note(home: &Home, node: &NodePlan) -> String {
+    let token = home.token_path();
+    let mut text =
+        format!("to use a console, open a node's address, and sign in with the token in {}", token.display());
+    if is_signed_by_seedbed(&node.file.api) {
+        text += &format!("; browsers and other clients must trust {}", home.path().join(CA_FILE).display());
+    }
+    text
+}
+
 /// Where the cluster of this name lives if nobody says otherwise.
 pub(super) fn usual_home(name: &str) -> PathBuf {
-    Path::new(".seedbed").join(name)
+    Path::new(USUAL_HOMES).join(name)
 }
 
 pub(super) fn note(text: impl std::fmt::Display) {
@@ -184,7 +196,7 @@ pub(super) fn note(text: impl std::fmt::Display) {
     let _ = writeln!(std::io::stderr(), "note: {text}");
 }
 
-fn warn(warning: &str) {
+pub(super) fn warn(warning: &str) {
     // Nobody may be listening.
     let _ = writeln!(std::io::stderr(), "warning: {warning}");
 }

@@ -24,7 +24,7 @@ pub(in crate::commands) struct StatusPoller {
     connections: Option<Connections>,
     /// `http` or `https`.
     pub(super) scheme: &'static str,
-    /// Nodes that can be reached from other machines want to see the token. A cloud can replace it while it runs.
+    /// It is read for each request, because a cloud can replace the token while it runs.
     token_file: PathBuf,
 }
 

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use seedbed_contract::{Blob, Protocol, Tag};
 use seedbed_core_files::Files;
-use seedbed_real::deploy::private_files::{make_folder, replace};
+use seedbed_real::deploy::private_files::{create_secrets_folder, make_folder, replace};
 use seedbed_real::deploy::{NodePlan, ServiceTable, mark_store_restored};
 use seedbed_runtime::store::Store;
 use seedbed_runtime::store::log::{Log, Options};
@@ -56,7 +56,7 @@ pub(crate) fn check_finished(plan: &NodePlan) -> Result<(), String> {
 impl Target {
     /// Takes the folder, and removes what an interrupted restore has left there.
     pub(crate) fn open(home: &Path) -> Result<Self> {
-        make_folder(home)?;
+        create_secrets_folder(home)?;
         let lock = File::open(home).with_context(|| format!("cannot open {}", home.display()))?;
         lock.try_lock().with_context(|| format!("another command writes to {}", home.display()))?;
         let target = Self { home: home.into(), stores: OrderedMap::new(), pack: None, lock };

@@ -9,7 +9,7 @@ use seedbed_contract::settings::Value;
 use seedbed_core_files::CLUSTER_KEY;
 use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, assignment, print};
-use seedbed_real::deploy::private_files::{kept_key, kept_secret, make_folder, replace};
+use seedbed_real::deploy::private_files::{create_secrets_folder, kept_key, kept_secret, replace};
 use seedbed_real::deploy::{ClusterPlan, NodePlan};
 use seedbed_runner::run::Registry;
 
@@ -18,7 +18,7 @@ use super::first_node::Shared;
 use super::join::{LIFETIME, invitation};
 use super::machine::{Addresses, FirstToken, Machine, Protection};
 use crate::backup::{Purpose, Target, TokenOrigin, unless_missing};
-use crate::credentials::{Authority, TOKEN_FILE};
+use crate::credentials::{TOKEN_FILE, authority};
 use crate::files::{AUTHORITY, FOUNDED, SEEKS_VOTE, has_parameter, members_secret, set_parameter};
 use crate::node::verdict::VOTERS_MIN;
 
@@ -79,7 +79,7 @@ impl Found {
         let ClusterPlan { name, file, .. } = plan.clone();
         ensure!(!file.service.is_empty(), "{} has no services, so it is not a cloud", self.from.display());
         let (dir, mut services) = (&self.first.machine.dir, file.service);
-        make_folder(dir)?;
+        create_secrets_folder(dir)?;
         seedbed_real::__private::write_programs(&plan, dir)?;
         for service in services.values_mut() {
             let Some(key) = registry.find(&service.protocol).and_then(|entry| entry.secret()) else {
@@ -192,7 +192,7 @@ impl FirstMachine {
         let protection = match (authority, members_secret(&file)) {
             (Some(sealed), _) => Protection::Authority(sealed),
             (None, Some(secret)) if machine.wants_authority() => {
-                Protection::Authority(Authority::new_sealed(secret)?)
+                Protection::Authority(authority::seal(&authority::generate()?, secret)?)
             }
             (None, _) => Protection::Unsaid,
         };

@@ -11,7 +11,7 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, Verdict, print};
-use seedbed_real::deploy::private_files::{make_folder, replace};
+use seedbed_real::deploy::private_files::{create_secrets_folder, replace};
 use seedbed_real::deploy::{AdmissionError, Joiner, NodePlan, Token, way_to};
 use seedbed_runner::run::Registry;
 use seedbed_runtime::identity::{JoinDeniedError, JoinError};
@@ -136,13 +136,10 @@ impl Join {
             "{} has the data of another node: remove it, or choose another --dir",
             dir.display()
         );
-        make_folder(dir)?;
+        create_secrets_folder(dir)?;
         replace(&dir.join(SEEKS_VOTE), b"")?;
-        let joiner = Joiner {
-            dir: dir.clone(),
-            listen: Some(addresses.peers.clone()),
-            api: Some(addresses.api.clone()),
-        };
+        // The API gets its address later, together with a certificate of the cloud.
+        let joiner = Joiner { dir: dir.clone(), listen: Some(addresses.peers.clone()), api: None };
         match joiner.join(token) {
             Err(error @ AdmissionError::Join { error: JoinError::Denied(JoinDeniedError::Used), .. }) => {
                 bail!(

@@ -6,19 +6,18 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use seedbed_real::__private::Additions;
-use seedbed_real::commands::{Done, Verdict, print, program, run_node};
+use seedbed_real::commands::{Done, Verdict, print, program, run_node, warn_of_git};
+use seedbed_real::deploy::certificates::{CA_FILE, CERTIFICATE, CERTIFICATE_KEY};
 use seedbed_real::deploy::private_files::replace;
 use seedbed_real::deploy::{Address, Api, NodeFile, NodePlan};
 use seedbed_runner::run::{Registry, quoted};
 use seedbed_runtime::http::Certificate;
 
 pub(super) use crate::credentials::FirstToken;
-use crate::credentials::{CA_FILE, Credentials, TOKEN_FILE, install};
+use crate::credentials::{Credentials, TOKEN_FILE, install};
 use crate::files::{AUTHORITY, NODE_FILE};
 
 pub(super) const FOLDER: &str = "seedbed-cloud";
-const CERTIFICATE: &str = "cert.pem";
-const CERTIFICATE_KEY: &str = "cert.key";
 const NAME_MAX: usize = 63;
 
 #[derive(Args, Debug)]
@@ -177,6 +176,7 @@ impl Machine {
 
     /// Prints the next steps, and runs the node unless the operator does that.
     pub(super) fn run(&self, registry: &Registry) -> Done {
+        warn_of_git(&self.dir);
         let shown = |name: &str| quoted(&self.dir.join(name).to_string_lossy()).to_string();
         print(&format!(
             "For the commands of an administrator: . {}\nTo run this node: {} node {}\n",
@@ -211,7 +211,8 @@ fn certify(dir: &Path, file: &NodeFile, credentials: &Credentials) -> Result<()>
     let own = file.api.listen.iter().map(|address| address.host().trim_matches(['[', ']']).to_owned());
     let name = file.name.clone().unwrap_or_else(|| format!("n{}", *file.node));
     let certified = authority.certify(&file.cluster, &name, aliases.chain(own).collect())?;
-    replace(&dir.join(CA_FILE), credentials.trusted.as_ref().unwrap_or(&certified.authority).as_bytes())?;
+    let own = authority.certificate(&file.cluster)?;
+    replace(&dir.join(CA_FILE), credentials.trusted.as_ref().unwrap_or(&own).as_bytes())?;
     replace(&dir.join(CERTIFICATE), certified.certificate.as_bytes())?;
     Ok(replace(&dir.join(CERTIFICATE_KEY), certified.key.as_bytes())?)
 }

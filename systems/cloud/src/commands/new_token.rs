@@ -42,6 +42,7 @@ impl NewToken {
     pub(super) fn execute(&self, _: &Registry) -> Done {
         let path =
             self.endpoints.token_file().context("name the file with the API token with --token-file")?;
+        let path = path.as_path();
         let mut clients = self.endpoints.clients()?;
         ensure!(path.is_file(), "{} is not a regular file, so it cannot take the new token", path.display());
         if self.secret {

@@ -2,11 +2,12 @@
 
 use anyhow::{Result, ensure};
 use seedbed_contract::settings::Value;
+use seedbed_real::deploy::certificates::Authority;
 use seedbed_real::deploy::{NodeFile, NodePlan};
 use seedbed_runtime::http::{Problem, Token};
 use serde::{Deserialize, Serialize};
 
-use super::authority::Authority;
+use super::authority;
 use super::folder::{Folder, Stored};
 use super::record::{Generation, derived_token};
 use crate::files::{AUTHORITY, DOCUMENTS, members_secret, parameter, service_with, set_parameter};
@@ -101,7 +102,7 @@ impl Credentials {
     }
 
     pub(crate) fn open_authority(&self) -> Option<Authority> {
-        Authority::open(self.authority.as_ref()?, self.secret.as_ref()?).ok()
+        authority::open(self.authority.as_ref()?, self.secret.as_ref()?).ok()
     }
 }
 
@@ -129,8 +130,9 @@ fn documents_secret(file: &NodeFile) -> Option<&str> {
 }
 
 fn reseal<'a>(sealed: &str, secret: &str, earlier: impl IntoIterator<Item = &'a str>) -> Option<String> {
-    if Authority::open(sealed, secret).is_ok() {
+    if authority::open(sealed, secret).is_ok() {
         return Some(sealed.trim().into());
     }
-    earlier.into_iter().find_map(|earlier| Authority::open(sealed, earlier).ok())?.seal(secret).ok()
+    authority::seal(&earlier.into_iter().find_map(|earlier| authority::open(sealed, earlier).ok())?, secret)
+        .ok()
 }

@@ -7,6 +7,7 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use seedbed_real::deploy::certificates::CA_FILE;
 use seedbed_real::deploy::{CREDENTIALS_SUFFIX, NodeFile, NodePlan};
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +15,6 @@ use super::record::{Generation, Record};
 use crate::files::{AUTHORITY, members_secret};
 
 pub(crate) const TOKEN_FILE: &str = "token";
-pub(crate) const CA_FILE: &str = "ca.pem";
 const SECRET_FILE: &str = "secret";
 const FORMAT: u32 = 1;
 

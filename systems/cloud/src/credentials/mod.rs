@@ -6,7 +6,7 @@
 //!
 //! A node adopts a later generation at its start, over each new link, and by gossip.
 
-mod authority;
+pub(crate) mod authority;
 mod current;
 mod edits;
 mod exchange;
@@ -18,11 +18,10 @@ mod replacing;
 mod routes;
 mod user_keys;
 
-pub(crate) use self::authority::Authority;
 pub(crate) use self::current::{Credentials, usable_authority};
 pub(crate) use self::edits::check;
 pub(crate) use self::exchange::run;
-pub(crate) use self::folder::{CA_FILE, TOKEN_FILE, with_suffix, write_durably};
+pub(crate) use self::folder::{TOKEN_FILE, with_suffix, write_durably};
 pub(crate) use self::joining::{FirstToken, fetch, install};
 pub(crate) use self::keeper::Keeper;
 pub(crate) use self::record::{Generation, random_secret};

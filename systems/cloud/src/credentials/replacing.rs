@@ -5,12 +5,12 @@
 
 use axum::http::StatusCode;
 use seedbed_contract::NodeId;
+use seedbed_real::deploy::certificates::CA_FILE;
 use seedbed_runtime::http::{AuditRecord, Caller, Problem};
 use serde::{Deserialize, Serialize};
 
-use super::authority::Authority;
+use super::authority::{generate, seal};
 use super::exchange::{PeerRequest, PeerResponse, Responses};
-use super::folder::CA_FILE;
 use super::record::{Generation, NewSecret, Record, fingerprint, random_secret};
 use crate::files::members_secret;
 use crate::node::{CloudNode, failed, unavailable};
@@ -210,14 +210,14 @@ impl CloudNode {
         let mut trusted = base.secret.as_ref().and_then(|secret| secret.trusted.clone());
         if authority.is_none() && all().any(|it| it.has_lost_authority) {
             // The machines keep their certificates, so that no client is locked out.
-            let new = Authority::generate()?;
+            let new = generate()?;
             let old = self.credentials.folder.read(CA_FILE)?;
             let certificate = new.certificate(&self.site.plan.file.cluster)?;
             trusted = old.map(|old| format!("{old}\n{certificate}"));
             authority = Some(new);
         }
         let text = random_secret()?;
-        let authority = authority.map(|authority| authority.seal(&text)).transpose()?;
+        let authority = authority.map(|authority| seal(&authority, &text)).transpose()?;
         Ok(NewSecret { text, authority, trusted, drawn_with: fingerprint(token) })
     }
 }

@@ -108,7 +108,7 @@ pub(super) fn recover(root: &Path, listed_grace: seedbed_contract::Duration, log
         Err(error) => return note_background_error(format!("cannot clean up after earlier runs: {error}")),
     };
     // Guardians that have survived the node do the work themselves. Those of earlier releases have no records.
-    let end = Instant::now() + GUARDIAN_SPARE + listed_grace.max(grace.unwrap_or_default()).into();
+    let end = Instant::now() + GUARDIAN_SPARE + Duration::from(listed_grace.max(grace.unwrap_or_default()));
     while matches!(lock.try_lock(), Err(TryLockError::WouldBlock)) && Instant::now() < end {
         std::thread::sleep(LOOK);
     }

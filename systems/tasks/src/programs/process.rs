@@ -175,7 +175,7 @@ impl Launch<'_> {
 
     /// Waits until the program exits, or must be ended. Returns the reason for the latter.
     fn supervise(&self, program: Pid, watch: &mut Watch, is_cancelled: &dyn Fn() -> bool) -> Option<Ending> {
-        let end = Instant::now() + self.time.into();
+        let end = Instant::now() + Duration::from(self.time);
         loop {
             let left = end.saturating_duration_since(Instant::now());
             watch.wait(left.min(LOOK), |watch| watch.has_exited || watch.has_overflowed);

@@ -192,10 +192,10 @@ impl App {
         self.description.get()
     }
 
-    /// Whether reads need no token: only programs on this machine can reach the server, and no proxy or page passes on
-    /// the requests of others. Users must not get past their grants by leaving out their key.
-    pub(super) fn is_private(&self) -> bool {
-        self.address.ip().is_loopback() && !self.settings.is_shared && self.access().is_none()
+    /// Whether reads need no token. That never holds for other machines, and users must not get past their grants by leaving out
+    /// their key.
+    pub(super) fn has_open_reads(&self) -> bool {
+        self.settings.has_open_reads && self.address.ip().is_loopback() && self.access().is_none()
     }
 }
 

@@ -13,7 +13,7 @@ use seedbed_contract::users::Level;
 
 use super::admission::Admission;
 use super::app::App;
-use super::caller::{self, CLUSTER, Caller};
+use super::caller::{self, CLUSTER, Caller, Target};
 use super::credentials::ShownKey;
 use super::inside::{CLOUD_ROUTES, FromMember};
 use super::keys::Keys;
@@ -157,8 +157,8 @@ impl Guard {
                 "this request needs the API token, not the key of a user",
             ));
         }
-        let name = caller::named(operation, &mut request).await;
-        let claim = Arc::new(Claim { guard: self.clone(), key, level: operation.level, name });
+        let target = caller::target(operation, &mut request).await;
+        let claim = Arc::new(Claim { guard: self.clone(), key, level: operation.level, target });
         let caller = claim.check().await?;
         Connection::vouch_for(request.extensions());
         may_change(&self.app, operation, &request)?;
@@ -176,7 +176,7 @@ pub(super) struct Claim {
     key: ShownKey,
     level: Level,
     /// What the grant must cover; none if the handler decides.
-    name: Option<String>,
+    target: Option<Target>,
 }
 
 impl Claim {
@@ -196,8 +196,8 @@ impl Claim {
             .ok_or_else(|| Problem::new(StatusCode::UNAUTHORIZED, "this cluster has no users"))?;
         let credential = app.state().credentials().check(access, self.key.id, Some(self.key.secret)).await?;
         let caller = Caller::of(credential, Arc::clone(self));
-        if let Some(name) = &self.name {
-            caller.require(self.level, name)?;
+        if let Some(target) = &self.target {
+            caller.require_target(self.level, target)?;
         }
         Ok(caller)
     }
@@ -258,7 +258,7 @@ enum Shown {
 fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<Shown, Problem> {
     let is_free = match access {
         Access::Anyone => true,
-        Access::Reader => app.is_private(),
+        Access::Reader => app.has_open_reads(),
         Access::Writer => false,
     };
 
@@ -282,16 +282,14 @@ fn may_pass(app: &App, access: Access, headers: &HeaderMap) -> Result<Shown, Pro
             StatusCode::UNAUTHORIZED,
             "expected the header `Authorization: Bearer TOKEN` with the API token of this node",
         ),
-        (None, _) if access == Access::Reader => (
-            StatusCode::FORBIDDEN,
-            "reads need the API token, but this node has no API token: name a token file in `[api] token` of its file",
-        ),
-        (None, _) => (
-            StatusCode::FORBIDDEN,
-            "this node has no API token, so it refuses all changes: name a token file in `[api] token` of its file",
-        ),
+        (None, _) => (StatusCode::FORBIDDEN, "this request needs the API token, but the server has none"),
     };
     Err(Problem::new(status, detail))
+}
+
+/// Whether a request shows the API token, even if it needs none.
+pub(super) fn shows_token(app: &App, headers: &HeaderMap) -> bool {
+    matches!(may_pass(app, Access::Writer, headers), Ok(Shown::Token(_)))
 }
 
 /// Refuses changes that no other node would take. The keys of the node can still change, and it can say that it is retired.

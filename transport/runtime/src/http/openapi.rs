@@ -22,9 +22,8 @@ pub(super) fn document<'o>(operations: impl Iterator<Item = &'o Operation>, more
         "info": {
             "title": "Seedbed node",
             "version": env!("CARGO_PKG_VERSION"),
-            "description": "Requests that change something need the API token of the node. Reads need it only if \
-                            the API listens on an address other than loopback. In a cloud with users, all requests need \
-                            it, or the key of a user in its place.",
+            "description": "Requests need the API token of the node, or the key of a user. With `private_reads = false`, reads \
+                            on loopback need neither.",
             "license": { "name": "MIT OR Apache-2.0", "identifier": "MIT OR Apache-2.0" },
         },
         "paths": paths,
@@ -39,8 +38,7 @@ fn described(operation: &Operation) -> Value {
     let mut described = json!({ "summary": operation.about, "responses": responses(operation) });
     match operation.access {
         Access::Anyone => described["security"] = json!([]),
-        Access::Reader => described["security"] = json!([{}, { "token": [] }]),
-        Access::Writer => described["security"] = json!([{ "token": [] }]),
+        Access::Reader | Access::Writer => described["security"] = json!([{ "token": [] }]),
     }
     if let Some(body) = operation.body {
         described["requestBody"] = json!({ "required": !operation.is_optional, "content": content(body) });
@@ -78,7 +76,7 @@ fn responses(operation: &Operation) -> Value {
     ];
     const CHANGE: &[Answer] = &[(
         403,
-        "No grant of the user covers the request, the node has no API token, or its configuration forbids the request.",
+        "No grant of the user covers the request, or the configuration of the node forbids the request.",
         Body::Problem,
     )];
     const BODY: &[Answer] = &[
@@ -160,6 +158,7 @@ fn schemas() -> Schemas {
         ("disk_hangs", boolean()),
         ("stalls", stalls()),
         ("link_busy", boolean()),
+        ("concern", nullable("object")),
     ];
     let faults = [
         ("heal_all", boolean()),
@@ -175,6 +174,7 @@ fn schemas() -> Schemas {
         ("Reply", json!({ "description": "A reply of the protocol that the node runs." })),
         ("Status", status()),
         ("Cluster", object([("nodes", list(reference("NodeSummary")))], [])),
+        ("Verdict", object([("level", one_of(&["good", "warning", "bad"])), ("text", text())], [])),
         ("NodeSummary", object([("node", natural()), ("up", boolean())], summary)),
         ("Members", object([("epoch", natural()), ("voters", nodes()), ("others", nodes())], [])),
         ("Link", object([("peer", natural()), ("up", boolean()), ("lanes", map(reference("Lane")))], [])),
@@ -232,6 +232,7 @@ fn status() -> Value {
         ("disk_hangs", boolean()),
         ("stalls", stalls()),
         ("link_busy", boolean()),
+        ("concern", reference("Verdict")),
     ];
     object(status, optional)
 }

@@ -10,15 +10,15 @@ use std::time::Duration;
 pub struct Settings {
     /// The address at which the server listens. Port 0 lets the operating system choose a port.
     pub listen: SocketAddr,
-    /// The token that requests need to change something. Without it, the server refuses all such requests.
+    /// The token that requests need. Without it, the server refuses all requests that would need it.
     pub token: Option<Token>,
     /// Host names, besides IP addresses and `localhost`, that the server accepts in the `Host` header.
     pub names: Vec<String>,
     /// The origins whose pages may use the API, such as `https://app.example.org`.
     pub origins: Vec<String>,
-    /// Whether others than the programs of this machine may reach the server, through a proxy or a page. Reads then need
-    /// the token on loopback, too.
-    pub is_shared: bool,
+    /// Whether reads need no token, so that every user of this machine can read. It has no effect on other addresses than
+    /// loopback, or on a node with users.
+    pub has_open_reads: bool,
     /// With a certificate, the server speaks HTTPS only.
     pub certificate: Option<super::Certificate>,
     /// The limits and timeouts of the server.
@@ -26,7 +26,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Settings for a server at this address, without a token. On a loopback address, reads need none.
+    /// Settings for a server at this address, without a token. Reads need one, too: see [`with_token`](Self::with_token).
     #[must_use]
     pub fn new(listen: SocketAddr) -> Self {
         Self {
@@ -34,7 +34,7 @@ impl Settings {
             token: None,
             names: Vec::new(),
             origins: Vec::new(),
-            is_shared: false,
+            has_open_reads: false,
             certificate: None,
             limits: HttpLimits::default(),
         }

@@ -4,16 +4,25 @@ use seedbed_runtime::http::{HttpServer, HttpServerError, Settings, Token};
 
 use crate::fixture::{Fixture, Puppet, TOKEN};
 
-/// A server that other machines can reach; it listens on all addresses, so on loopback, too.
-async fn open_to_the_world() -> Fixture {
-    Fixture::with(Puppet::default(), |settings| settings.listen = "0.0.0.0:0".parse().unwrap()).await
-}
-
 #[tokio::test]
-async fn on_loopback_everybody_may_read() {
-    let fixture = Fixture::new().await;
-    for path in ["/", "/healthz", "/readyz", "/metrics", "/api/v1/status", "/api/v1/events?follow=false"] {
-        assert_eq!(fixture.get(path).await.status, 200, "{path}");
+async fn reads_need_the_token_unless_they_are_opened_on_loopback() {
+    // A server at all addresses listens on loopback, too.
+    for (listen, has_open_reads, status) in
+        [("127.0.0.1:0", false, 401), ("127.0.0.1:0", true, 200), ("0.0.0.0:0", true, 401)]
+    {
+        let fixture = Fixture::with(Puppet::default(), |settings| {
+            settings.listen = listen.parse().unwrap();
+            settings.has_open_reads |= has_open_reads;
+        })
+        .await;
+        for path in ["/", "/healthz", "/readyz"] {
+            assert_eq!(fixture.get_with(path, "").await.status, 200, "{path}");
+        }
+        for path in ["/metrics", "/api/v1/status", "/api/v1/events?follow=false"] {
+            assert_eq!(fixture.get_with(path, "").await.status, status, "{listen} {path}");
+            assert_eq!(fixture.get(path).await.status, 200, "{listen} {path}");
+        }
+        assert_eq!(fixture.post_with("/api/v1/commands", "", "{}").await.status, 401);
     }
 }
 
@@ -60,21 +69,7 @@ async fn without_a_token_nobody_may_change_anything() {
     let fixture = Fixture::with(Puppet::default(), |settings| settings.token = None).await;
     let answer = fixture.post("/api/v1/commands", "\"Hi\"").await;
     assert_eq!(answer.status, 403);
-    assert!(answer.detail().contains("token file"));
-}
-
-#[tokio::test]
-async fn elsewhere_reads_need_the_token_too() {
-    let fixture = open_to_the_world().await;
-    for path in ["/", "/healthz", "/readyz"] {
-        assert_eq!(fixture.get(path).await.status, 200, "{path}");
-    }
-    for path in ["/metrics", "/api/v1/status", "/api/v1/events"] {
-        assert_eq!(fixture.get(path).await.status, 401, "{path}");
-    }
-    let shown =
-        format!("GET /api/v1/status HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Bearer {TOKEN}\r\n\r\n");
-    assert_eq!(fixture.send(shown).await.status, 200);
+    assert!(answer.detail().contains("the server has none"));
 }
 
 #[tokio::test]
@@ -145,7 +140,6 @@ async fn pages_and_proxies_that_are_named_may_use_the_api() {
     let fixture = Fixture::with(Puppet::default(), |settings| {
         settings.names = vec!["cloud.example.org".into()];
         settings.origins = vec!["https://app.example.org".into()];
-        settings.is_shared = true;
     })
     .await;
     let token = format!("Authorization: Bearer {TOKEN}\r\n");

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
-use crate::fixture::{Fixture, Puppet, answer, chunk, details, rest, until};
+use crate::fixture::{Fixture, Puppet, answer, authorized, chunk, details, rest, until};
 
 /// The numbers of the events in a piece of a stream.
 fn ids(text: &str) -> Vec<u64> {
@@ -26,7 +26,7 @@ fn ids(text: &str) -> Vec<u64> {
 
 async fn listen(fixture: &Fixture, path: &str, headers: &str) -> TcpStream {
     let mut stream = fixture.connect().await;
-    let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n{headers}\r\n");
+    let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n{}{headers}\r\n", authorized());
     stream.write_all(request.as_bytes()).await.unwrap();
     let head = until(&mut stream, "\r\n\r\n").await;
     assert!(head.starts_with("HTTP/1.1 200") && head.contains("text/event-stream"), "{head}");
@@ -387,7 +387,8 @@ async fn one_answer_is_enough_for_who_does_not_follow() {
     let fixture = Fixture::new().await;
     fixture.happens(1);
     let mut stream = fixture.connect().await;
-    let request = "GET /api/v1/events?follow=false HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    let request =
+        format!("GET /api/v1/events?follow=false HTTP/1.1\r\nHost: localhost\r\n{}\r\n", authorized());
     for _ in 0..2 {
         stream.write_all(request.as_bytes()).await.unwrap();
         assert_eq!(ids(&answer(&mut stream).await.body), [1]);

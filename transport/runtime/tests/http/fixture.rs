@@ -137,7 +137,12 @@ impl Fixture {
     }
 
     pub(crate) async fn get(&self, path: &str) -> Answer {
-        self.send(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")).await
+        self.get_with(path, &authorized()).await
+    }
+
+    pub(crate) async fn get_with(&self, path: &str, headers: &str) -> Answer {
+        self.send(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n{headers}Connection: close\r\n\r\n"))
+            .await
     }
 
     pub(crate) async fn post(&self, path: &str, body: &str) -> Answer {

@@ -15,7 +15,7 @@ use seedbed_runtime::link::memory::Net;
 use seedbed_runtime::store::memory::Memory;
 use serde_json::Value;
 
-use crate::fixture::{self, TOKEN, within};
+use crate::fixture::{self, TOKEN, authorized, within};
 
 const NODES: u32 = 3;
 /// No node campaigns unless the test says so: on a busy machine, the leader could otherwise change between two requests.
@@ -79,7 +79,8 @@ async fn start(node: NodeId, net: &Net) -> TestNode {
 
 impl TestNode {
     async fn get(&self, path: &str) -> fixture::Answer {
-        let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+        let request =
+            format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n{}Connection: close\r\n\r\n", authorized());
         fixture::send(self.server.address(), request).await
     }
 

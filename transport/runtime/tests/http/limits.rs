@@ -5,7 +5,7 @@ use std::time::Duration;
 use proptest::prelude::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::fixture::{Fixture, Puppet, TOKEN, answer, rest, within};
+use crate::fixture::{Fixture, Puppet, TOKEN, answer, authorized, rest, within};
 
 const SOON: Duration = Duration::from_millis(50);
 
@@ -71,6 +71,10 @@ async fn a_body_must_come_in_time() {
     refused.detail();
 }
 
+fn get(path: &str) -> String {
+    format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n{}\r\n", authorized())
+}
+
 #[tokio::test]
 async fn connections_are_bounded_and_their_places_come_free() {
     let fixture = Fixture::with(Puppet::default(), |settings| settings.limits.connections_max = 2).await;
@@ -88,7 +92,7 @@ async fn connections_are_bounded_and_their_places_come_free() {
     // Whoever checks the node is answered all the same.
     for (path, status) in [("/healthz", 200), ("/metrics", 200), ("/api/v1/status", 503)] {
         let mut stream = fixture.connect().await;
-        stream.write_all(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n").as_bytes()).await.unwrap();
+        stream.write_all(get(path).as_bytes()).await.unwrap();
         let answered = answer(&mut stream).await;
         assert_eq!((answered.status, answered.header("connection")), (status, Some("close")), "{path}");
     }
@@ -121,13 +125,10 @@ async fn who_never_reads_is_hung_up_on() {
     })
     .await;
     let mut stream = fixture.connect().await;
-    stream.write_all(b"GET /api/v1/events HTTP/1.1\r\nHost: localhost\r\n\r\n").await.unwrap();
+    stream.write_all(get("/api/v1/events").as_bytes()).await.unwrap();
     let is_free = async || {
         let mut other = fixture.connect().await;
-        other
-            .write_all(b"GET /api/v1/events?follow=false&after=0 HTTP/1.1\r\nHost: localhost\r\n\r\n")
-            .await
-            .unwrap();
+        other.write_all(get("/api/v1/events?follow=false&after=0").as_bytes()).await.unwrap();
         // Only the head counts. The short limit on writes also ends this long answer if a busy machine delays its reader.
         crate::fixture::until(&mut other, "\r\n\r\n").await.starts_with("HTTP/1.1 200")
     };

@@ -113,8 +113,9 @@ async fn the_server_keeps_strangers_and_long_bodies_from_a_resource() {
     assert_eq!(asked(&server, "DELETE", "/api/v1/leader").await.status, 405);
 
     let mut first = TcpStream::connect(server.address()).await.unwrap();
-    let request = b"GET /api/v1/leader/stream HTTP/1.1\r\nHost: localhost\r\n\r\n";
-    first.write_all(request).await.unwrap();
+    let request =
+        format!("GET /api/v1/leader/stream HTTP/1.1\r\nHost: localhost\r\n{}\r\n", fixture::authorized());
+    first.write_all(request.as_bytes()).await.unwrap();
     assert!(fixture::until(&mut first, "\r\n\r\n").await.starts_with("HTTP/1.1 200"));
     assert_eq!(asked(&server, "GET", "/api/v1/leader/stream").await.status, 503);
     server.close().await;

@@ -448,11 +448,17 @@ fn lock_store(dir: &Path) -> Result<File, StoreError> {
         Err(error) if error.kind() == ErrorKind::NotFound => return Err(no_store_error(dir)),
         Err(error) => return Err(io_failure(&path)(error)),
     };
-    match file.try_lock() {
-        Ok(()) => Ok(file),
-        Err(TryLockError::WouldBlock) => Err(StoreError::InUse { path: dir.to_owned() }),
-        Err(TryLockError::Error(error)) => Err(io_failure(&path)(error)),
+    // A command takes the lock for an instant, to learn whether the node runs. That must not keep the node from starting.
+    const ATTEMPTS: usize = 10;
+    const PAUSE: std::time::Duration = std::time::Duration::from_millis(2);
+    for _ in 0..ATTEMPTS {
+        match file.try_lock() {
+            Ok(()) => return Ok(file),
+            Err(TryLockError::WouldBlock) => std::thread::sleep(PAUSE),
+            Err(TryLockError::Error(error)) => return Err(io_failure(&path)(error)),
+        }
     }
+    Err(StoreError::InUse { path: dir.to_owned() })
 }
 
 /// Creates and saves the manifest of a new store, if the options allow that and the folder holds no data.

@@ -20,6 +20,8 @@ class Run:
     def __getitem__(self, table: str) -> pd.DataFrame:
         if table not in self._tables:
             rows = pd.read_csv(self._folder / f"{table}.csv", dtype={"digest": "str"}, keep_default_na=False, na_values=[""])
+            # A text that a spreadsheet could take for a formula has an apostrophe before it.
+            rows = rows.replace("^'", "", regex=True)
             # Without a row, pandas cannot tell that times are numbers.
             times = {column: float for column in rows.columns if column.endswith("_ns")}
             self._tables[table] = rows if len(rows) else rows.astype(times)

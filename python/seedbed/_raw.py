@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from . import _frames
+from . import _frames, _guards
 from ._subprocess import SeedbedError, execute
 
 if TYPE_CHECKING:
@@ -18,8 +18,6 @@ Choice = int | Iterable[int] | None
 
 # These columns hold texts, even if they look like numbers.
 _TEXTS = ("digest", "kind", "name", "reason", "user_name")
-# The files have this before each text that a spreadsheet could take for a formula, or that begins with it.
-_GUARD = "'"
 
 
 def choose(runs: list[Row], column: str, choice: Choice) -> list[Row]:
@@ -62,14 +60,8 @@ def read(folder: Path, run: Row, table: str) -> "pandas.DataFrame":
         raise ValueError(f'{table!r} is not the name of one raw table, such as "requests"')
     with tempfile.TemporaryDirectory() as out:
         replay(folder, run, Path(out), table)
-        frame = _frames.read_csv(Path(out, f"{table}.csv"), _TEXTS)
-    for column in frame.select_dtypes(exclude=["number", "bool"]):
-        frame[column] = frame[column].map(_as_typed).astype(frame[column].dtype)
+        frame = _guards.from_frame(_frames.read_csv(Path(out, f"{table}.csv"), _TEXTS))
     if "seed" not in frame:
         frame.insert(0, "seed", int(run["seed"]))
     frame.insert(0, "point", int(run["point"]))
     return frame
-
-
-def _as_typed(cell: object) -> object:
-    return cell.removeprefix(_GUARD) if isinstance(cell, str) else cell

@@ -6,11 +6,12 @@ import html
 import json
 import os
 import sys
+from collections.abc import Iterable, Iterator
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from . import _frames, _raw, _tables, _verdicts
+from . import _frames, _guards, _raw, _tables, _verdicts
 from ._subprocess import SeedbedError
 from ._verdicts import Verdict
 
@@ -18,7 +19,12 @@ if TYPE_CHECKING:
     import pandas
 
 # The latest version of result folders that this package knows.
-_RESULTS_VERSION = 6
+_RESULTS_VERSION = 7
+# From this version on, the texts in the tables have guards.
+_FIRST_WITH_GUARDS = 7
+# `seedbed report` writes these tables anew, with guards, also in an older folder. Their texts come from the tables below.
+_DERIVED_TABLES = ("summary", "differences")
+_SOURCE_TABLES = ("runs", "columns", "charts", "comparisons")
 # These columns hold texts, even if they look like numbers.
 _TEXTS = ("digest", "check", "metric", "name", "unit", "about", "message", "command", "no_effect", "reason")
 # These are names in `runs.csv`, and counts in `verdicts.csv`.
@@ -46,11 +52,28 @@ class Results:
                 f"{folder} is not a result folder, as it has no runs.csv: name a folder that `seedbed run` has written"
             )
         note = self.folder / "run.json"
-        if note.is_file() and json.loads(note.read_text(encoding="utf-8-sig") or "{}").get("results", 0) > _RESULTS_VERSION:
+        text = note.read_text(encoding="utf-8-sig") if note.is_file() else ""
+        # The first releases wrote no number. Tables without any note count as those of this release.
+        self._version: int = json.loads(text).get("results", 0) if text else _RESULTS_VERSION
+        if self._version > _RESULTS_VERSION:
             raise SeedbedError(f"a later version of Seedbed wrote {folder}: use that version")
 
     def rows(self, table: str) -> list[dict[str, str]]:
         """The rows of any CSV file of the folder, such as "runs", as texts. A table that the folder lacks has none."""
+        rows = self._stored_rows(table)
+        if not self._has_guards(table):
+            return rows
+        return [{_guards.from_cell(name): _guards.from_cell(cell) for name, cell in row.items()} for row in rows]
+
+    def _has_guards(self, table: str) -> bool:
+        if self._version >= _FIRST_WITH_GUARDS:
+            return True
+        return table in _DERIVED_TABLES and _guards.were_added(self._stored_cells([table]), self._stored_cells(_SOURCE_TABLES))
+
+    def _stored_cells(self, tables: Iterable[str]) -> Iterator[str]:
+        return (cell for table in tables for row in self._stored_rows(table) for cell in (*row, *row.values()))
+
+    def _stored_rows(self, table: str) -> list[dict[str, str]]:
         path = self.folder / f"{table}.csv"
         if not path.is_file():
             return []
@@ -61,6 +84,8 @@ class Results:
     def table(self, name: str) -> "pandas.DataFrame":
         """Any CSV file of the folder, such as "faults". Rows that belong to a point also get the values of its axes."""
         frame = _frames.read_csv(self.folder / f"{name}.csv", _TEXTS if name == "verdicts" else _TEXTS + _OUTCOMES)
+        if self._has_guards(name):
+            frame = _guards.from_frame(frame)
         if name == "runs" or "point" not in frame:
             return frame
         return self._with_axes(frame, {axis: axis for axis in self.axes if axis not in frame})

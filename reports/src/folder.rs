@@ -2,7 +2,9 @@
 //!
 //! The files follow RFC 4180 with LF line ends and hold nothing that changes when a run is repeated. Reading
 //! trusts nothing: sizes are bounded, and damage is reported with the file, the line and what was expected.
+//! Each cell, also of a header, is [`guarded`] on its way into a file, so no text becomes a spreadsheet's formula.
 
+use seedbed_settings::table::{guarded, unguarded};
 use seedbed_sort::ordered::OrderedSet;
 
 use crate::data::Data;
@@ -11,7 +13,7 @@ use crate::rows::*;
 use crate::scale::{shown_unit, split_unit};
 use crate::terms::Terms;
 use crate::thinning::Thinned;
-use crate::{Error, Result, chart, opening, overlay, stats};
+use crate::{Error, Result, chart, opening, overlay, stats, version};
 use std::fs::File;
 use std::path::Path;
 
@@ -23,6 +25,8 @@ const DRAWN_MAX: usize = 1_000;
 const RECORDS_MAX: usize = 50_000_000;
 const COLUMNS_MAX: usize = 2_000;
 const FIELD_BYTES_MAX: usize = 1 << 20;
+/// The number of rows that are held in memory as text while a table is written.
+const BATCH_ROWS: usize = 4_096;
 
 /// The tables that an experiment may write into its folder before its report is drawn.
 pub const RESULT_TABLES: &[&str] = &[
@@ -449,9 +453,37 @@ pub(crate) fn write_rows<R: Row>(dir: &Path, rows: &[R]) -> Result<()> {
     let path = dir.join(R::FILE);
     debug_assert!(RESULT_TABLES.contains(&R::FILE), "nothing would sync {}", R::FILE);
     let mut writer = writer(&path)?;
-    let header = writer.write_record(R::COLUMNS);
-    let written = header.and_then(|()| rows.iter().try_for_each(|row| writer.serialize(row)));
+    let header = write_cells(&mut writer, R::COLUMNS);
+    let written =
+        header.and_then(|()| rows.chunks(BATCH_ROWS).try_for_each(|batch| write_batch(&mut writer, batch)));
     written.and_then(|()| Ok(writer.flush()?)).map_err(|error| csv_error(R::FILE, &path, error))
+}
+
+/// The crate `csv` shows the cells of a struct to nobody, so they are written to memory and read again. That way, no field
+/// of any row can be left without its guard.
+fn write_batch<R: Row>(writer: &mut csv::Writer<File>, rows: &[R]) -> csv::Result<()> {
+    let mut memory = csv::WriterBuilder::new().has_headers(false).from_writer(Vec::new());
+    // The reader skips this line. It would otherwise drop a byte order mark with which the first text begins.
+    memory.write_record(R::COLUMNS)?;
+    rows.iter().try_for_each(|row| memory.serialize(row))?;
+    memory.flush()?;
+    let mut reader = csv::Reader::from_reader(memory.get_ref().as_slice());
+    let mut record = csv::StringRecord::new();
+    while reader.read_record(&mut record)? {
+        write_cells(writer, &record)?;
+    }
+    Ok(())
+}
+
+fn write_cells(
+    writer: &mut csv::Writer<File>,
+    texts: impl IntoIterator<Item: AsRef<str>>,
+) -> csv::Result<()> {
+    for text in texts {
+        writer.write_field(guarded(text.as_ref()).as_bytes())?;
+    }
+    // A record without fields ends the row.
+    writer.write_record(None::<&[u8]>)
 }
 
 /// Without rows, it removes the table of an earlier experiment.
@@ -476,9 +508,9 @@ pub(crate) fn write_records(
 ) -> Result<()> {
     let path = dir.join(file);
     let mut writer = writer(&path)?;
-    let mut written = writer.write_record(header);
+    let mut written = write_cells(&mut writer, header);
     for record in records {
-        written = written.and_then(|()| writer.write_record(&record));
+        written = written.and_then(|()| write_cells(&mut writer, &record));
     }
     written.and_then(|()| Ok(writer.flush()?)).map_err(|error| csv_error(file, &path, error))
 }
@@ -540,8 +572,12 @@ fn read_records(
     let mut reader = csv::ReaderBuilder::new().has_headers(false).flexible(true).from_reader(opened);
     let mut record = csv::StringRecord::new();
     let (mut count, mut fields) = (0usize, header.len());
+    let has_guards = version::has_guards(dir);
     while reader.read_record(&mut record).map_err(|error| csv_error(file, &path, error))? {
         let line = record.position().map_or(0, csv::Position::line);
+        if has_guards && record.iter().any(|cell| unguarded(cell) != cell) {
+            record = record.iter().map(unguarded).collect();
+        }
         if count == 0 {
             fields = record.len();
             if fields + added < header.len() || record.iter().ne(header.iter().take(fields)) {

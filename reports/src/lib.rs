@@ -49,6 +49,7 @@ mod terminal;
 mod terms;
 mod thinning;
 mod verdicts;
+mod version;
 
 pub use broken::{Flaw, only_at};
 pub use chart::Drawing;
@@ -63,6 +64,7 @@ pub use rows::*;
 pub use summary::{Summary, summarise};
 pub use terms::BROKEN;
 pub use verdicts::{CheckRole, CheckVerdict, RunResult, RunVerdict, RunWarning, Verdicts};
+pub use version::RESULTS_VERSION;
 
 /// Plumbing between Seedbed's crates, which may change in any release.
 #[doc(hidden)]

@@ -38,6 +38,7 @@ mod scheduling;
 #[cfg(feature = "real")]
 #[path = "../support/slow_motion.rs"]
 mod slow_motion;
+mod spreadsheets;
 mod streams;
 mod suggestions;
 mod verdicts;

@@ -51,6 +51,7 @@ impl Diff {
         folder.note(json!({
             "folders": names,
             "version": env!("CARGO_PKG_VERSION"),
+            "results": seedbed_reports::RESULTS_VERSION,
         }))?;
         let page = folder.shown().join(page.file_name().unwrap_or_default());
         let whole = || format!("{}{}\n", compared.terminal(folder::width()), page.display());

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result, bail};
+use seedbed_reports::RESULTS_VERSION;
 use seedbed_runner::run::Experiment;
 use serde_json::json;
 
@@ -24,9 +25,6 @@ use crate::embedding::Embedding;
 pub(super) const NOTE: &str = "run.json";
 /// Where the folders of all scenarios are, unless the user says otherwise.
 pub const RESULTS: &str = "results";
-
-/// The version of the tables in a result folder, in `run.json`. A change of their columns raises it.
-const RESULTS_VERSION: u64 = 6;
 
 /// Names a file that gets the path of the result folder, for a program that has started the command.
 const PATH_FILE_VARIABLE: &str = "SEEDBED_RESULTS_PATH_FILE";

@@ -9,6 +9,7 @@ mod aligned;
 pub(crate) mod columns;
 pub(crate) mod date;
 mod doubt;
+mod formula_guard;
 pub(crate) mod margins;
 pub(crate) mod notes;
 pub(crate) mod number;
@@ -27,6 +28,7 @@ use crate::settings::{Node, Problem, Problems, Setting, Shape, Value};
 pub use columns::{Body, Wanted};
 pub use date::Dates;
 pub use doubt::is_no_time;
+pub use formula_guard::{guarded, unguarded};
 pub use number::Decimal;
 pub use number::{Cell, cell};
 use separator::Separator;
@@ -193,7 +195,8 @@ impl<'a> Table<'a> {
             if !has_border {
                 length_without_border = Some(record.len());
             }
-            self.push(line, record.iter().skip(usize::from(has_border)))?;
+            // Seedbed's own tables, such as exported tasks, are inputs, too.
+            self.push(line, record.iter().skip(usize::from(has_border)).map(unguarded))?;
         }
         let last = self.rows.len().wrapping_sub(1);
         let is_open = self.ends.last().is_some() && self.nth(self.ends.len() - 1).contains('\n');

@@ -8,14 +8,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use seedbed_contract::Time;
 use seedbed_contract::raw::{Cell, RawTable, Rows};
+use seedbed_contract::table::guarded;
 
 use crate::common::run_context::RunContext;
 use crate::common::run_outcome::RunOutcome;
 
 const RUN: RawTable =
     RawTable::new("run", &["seed", "digest", "warmup_ns", "healed_ns", "end_ns", "is_complete"]);
-/// A spreadsheet takes a cell that begins with this for text.
-const GUARD: char = '\'';
 
 /// The folder with the raw tables of one run. Its clones write to the same files.
 #[derive(Clone)]
@@ -174,7 +173,7 @@ impl Rows for RawFolder {
 
 fn begin_file(folder: &Path, table: &RawTable) -> csv::Result<csv::Writer<File>> {
     let mut file = csv::Writer::from_path(folder.join(format!("{}.csv", table.name)))?;
-    file.write_record(table.columns)?;
+    file.write_record(table.columns.iter().map(|name| guarded(name).into_owned()))?;
     Ok(file)
 }
 
@@ -185,8 +184,7 @@ fn write_row(file: &mut csv::Writer<File>, row: &[Cell<'_>], text: &mut String) 
             Cell::Integer(number) => write!(text, "{number}"),
             Cell::Number(number) => write!(text, "{number}"),
             Cell::Boolean(value) => write!(text, "{value}"),
-            Cell::Text(value) if needs_guard(value) => write!(text, "{GUARD}{value}"),
-            Cell::Text(value) => text.write_str(value),
+            Cell::Text(value) => text.write_str(&guarded(value)),
             _ => Ok(()),
         };
         formatted.expect("a string takes any text");
@@ -194,12 +192,4 @@ fn write_row(file: &mut csv::Writer<File>, row: &[Cell<'_>], text: &mut String) 
     }
     // A record without fields ends the row.
     file.write_record(None::<&[u8]>)
-}
-
-/// Whether a spreadsheet could take a text for a formula. One that begins with the guard gets another, so that readers can always
-/// remove the first.
-fn needs_guard(text: &str) -> bool {
-    let is_formula =
-        text.trim_start().starts_with(['=', '+', '-', '@']) && !text.parse().is_ok_and(f64::is_finite);
-    is_formula || text.starts_with([GUARD, '\t', '\r'])
 }

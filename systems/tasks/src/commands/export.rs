@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
+use seedbed_contract::table::guarded;
 use seedbed_real::commands::client::plain;
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};
@@ -118,8 +119,8 @@ fn seconds(nanos: u64) -> String {
 
 /// A user's text as one cell, which no spreadsheet takes for a formula.
 fn cell(text: &str) -> String {
-    let guard = if text.trim_start().starts_with(['=', '+', '-', '@']) { "'" } else { "" };
-    let text = format!("{guard}{}", plain(text));
+    // The table may go to a terminal, and its readers expect one task in each line.
+    let text = guarded(&plain(text)).into_owned();
     if text.contains([',', ';', '"', '#']) { format!("\"{}\"", text.replace('"', "\"\"")) } else { text }
 }
 
@@ -143,6 +144,7 @@ mod tests {
         let mut rows = [open, done];
         let expected = "0.000000,0.250000,2,0,0,0,2,\"a,\"\"b\"\"\u{fffd}\",,,1.000000,1,0\n2.500000,,1,0,0,0,1,'=1+1,,,,0,0\n";
         assert_eq!(table(&mut rows), format!("{HEADER}{expected}"));
+        assert_eq!(["-1", "'a"].map(cell), ["-1", "''a"]);
         let summary = summary(&rows);
         assert!(
             summary.starts_with("exported 2 tasks, with a makespan of 1.250 s\n1 of them did not run"),

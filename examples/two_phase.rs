@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use seedbed::contract::*;
 use seedbed::scenarios::hunt::Target;
-use seedbed::scenarios::run::{Experiment, Registry, Request};
+use seedbed::scenarios::run::{Experiment, Registry, Request, Scratch};
 use serde::{Deserialize, Serialize};
 
 /// The state of a node, the message that announces it, and the timer by which a node chooses it.
@@ -125,13 +125,13 @@ const PUBLISHED: [(u32, u64); 2] = [(3, 288), (5, 8832)];
 
 fn main() -> anyhow::Result<()> {
     let registry = Registry::default().with::<TwoPhase>("two-phase");
-    let path = std::env::temp_dir().join(format!("two-phase-{}.toml", std::process::id()));
+    let folder = Scratch::new()?;
+    let path = folder.path().join("two-phase.toml");
     let asked = std::env::args().nth(1).map(|count| count.parse::<u32>()).transpose()?;
     for managers in asked.map_or(3..=5, |count| count..=count) {
         std::fs::write(&path, format!("{SCENARIO}\ncluster.nodes = {}", managers + 1))?;
-        let experiment = Experiment::load(&path, &registry, Request::default());
-        std::fs::remove_file(&path)?;
-        let (experiment, began) = (experiment?, Instant::now());
+        let experiment = Experiment::load(&path, &registry, Request::default())?;
+        let began = Instant::now();
         let target = Target::new(&experiment, &experiment.points[0], &registry);
         let found = target.and_then(|target| target.explore()).map_err(anyhow::Error::msg)?;
         println!(

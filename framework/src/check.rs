@@ -5,7 +5,6 @@ pub(crate) mod property;
 pub(crate) mod property_scenario;
 
 use std::fmt::Write as _;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Write as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -17,7 +16,7 @@ use seedbed_contract::settings::Value;
 use seedbed_reports::__private::gaps;
 use seedbed_reports::Experiment as Tables;
 use seedbed_runner::format::{Document, Report};
-use seedbed_runner::run::{Experiment, Registry, Request, Results, Seeds, Source, run_all};
+use seedbed_runner::run::{Experiment, Registry, Request, Results, Scratch, Seeds, Source, run_all};
 
 /// Tests a protocol with the scenario of a file.
 ///
@@ -51,6 +50,8 @@ pub struct Check {
     /// The scenario's file, or the one that is written if somebody has to repeat a run.
     file: PathBuf,
     text: Option<String>,
+    /// With `text`, the temporary folder of `file`. It stays only if that file is written.
+    folder: Option<Scratch>,
     request: Request,
     hunt_seed: Option<u64>,
     /// Set if Seedbed has written the scenario.
@@ -61,6 +62,8 @@ pub struct Check {
 
 /// The name of the protocol under test, if the scenario has no key `protocol` outside its sweep.
 const UNNAMED: &str = "tested";
+/// The name under which a scenario is saved that somebody has to repeat.
+const SAVED_FILE: &str = "check.toml";
 /// At most this many violations are reported.
 const TOLD_MAX: usize = 5;
 
@@ -71,6 +74,7 @@ impl Check {
         Self {
             file: file.into(),
             text: None,
+            folder: None,
             request: Request::default(),
             hunt_seed: None,
             property_test: None,
@@ -80,8 +84,14 @@ impl Check {
     }
 
     /// The same for a scenario that is given as text.
+    ///
+    /// # Panics
+    /// If no temporary folder can be created.
     pub fn of_text(scenario: &str, register: fn(&'static str) -> Registry) -> Self {
-        Self { text: Some(scenario.into()), ..Self::of_file(&temporary_file(scenario), register) }
+        let folder =
+            Scratch::new().expect("cannot create a temporary folder; set TMPDIR to a writable folder");
+        let check = Self::of_file(&folder.path().join(SAVED_FILE), register);
+        Self { text: Some(scenario.into()), folder: Some(folder), ..check }
     }
 
     /// Adds the policy `P` of the kind `K`, as [`Cli::policy`](crate::Cli::policy) does.
@@ -96,8 +106,7 @@ impl Check {
         self.request.sets.push((key.into(), value.to_string()));
         if let Some(test) = &mut self.property_test {
             test.set_keys.push(key.into());
-            let scenario = test.scenario();
-            (self.file, self.text) = (temporary_file(&scenario), Some(scenario));
+            self.text = Some(test.scenario());
         }
         self
     }
@@ -137,9 +146,11 @@ impl Check {
         if tally.broken_runs == 0 && tally.broken_checks == 0 {
             return Ok(());
         }
-        if let Some(text) = &self.text {
-            // The command needs a file. Without one, seed and message still tell enough.
-            let _ = std::fs::write(&self.file, text);
+        // The command needs a file. Without one, seed and message still tell enough.
+        if let (Some(text), Some(folder)) = (&self.text, self.folder.take())
+            && std::fs::write(&self.file, text).is_ok()
+        {
+            folder.keep();
         }
         Err(told(&tables, tally.broken_runs))
     }
@@ -160,13 +171,6 @@ impl Check {
         let file = dunce::canonicalize(&self.file).unwrap_or_else(|_| self.file.clone());
         Ok((Experiment::read(&Source::of(document, &file), &registry, self.request.clone())?, registry))
     }
-}
-
-/// Where a scenario is saved that somebody has to repeat.
-fn temporary_file(scenario: &str) -> PathBuf {
-    let mut hasher = DefaultHasher::new();
-    scenario.hash(&mut hasher);
-    std::env::temp_dir().join(format!("seedbed-check-{:016x}.toml", hasher.finish()))
 }
 
 /// Prints a line even if the test passes, when the harness would swallow that of `eprintln!`.

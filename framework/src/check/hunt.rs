@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
+use std::path::PathBuf;
 
 use seedbed_runner::explain::Side;
 use seedbed_runner::hunt::{Finding, Search, Shrunk, Target};
-use seedbed_runner::run::quoted;
+use seedbed_runner::run::{Scratch, quoted};
 
-use super::{Check, program, show, temporary_file};
+use super::{Check, SAVED_FILE, program, show};
 use crate::commands::hunt::shrinking::shrink_in_test;
 
 const SEED_VARIABLE: &str = "SEEDBED_SEED";
@@ -88,13 +89,23 @@ fn story(shrunk: &Shrunk) -> String {
         }
         Err(why) => vec![format!("The run has no story: {why}")],
     };
-    let path = temporary_file(&shrunk.text);
-    let file = quoted(&path.to_string_lossy());
-    let commands = match std::fs::write(&path, &shrunk.text) {
-        Ok(()) => format!("    {0} replay {file} --seed 0 --log -\n    {0} explain {file}", program()),
-        Err(error) => format!("Cannot save this scenario as {file}: {error}"),
+    let commands = match save(&shrunk.text) {
+        Ok(path) => {
+            let file = quoted(&path.to_string_lossy());
+            format!("    {0} replay {file} --seed 0 --log -\n    {0} explain {file}", program())
+        }
+        Err(error) => format!("Cannot save this scenario in the temporary folder: {error}"),
     };
     [&sentences.join("\n"), shrunk.text.trim_end(), &commands].join("\n\n")
+}
+
+/// Writes a scenario into a temporary folder that stays.
+fn save(scenario: &str) -> std::io::Result<PathBuf> {
+    let folder = Scratch::new()?;
+    let path = folder.path().join(SAVED_FILE);
+    std::fs::write(&path, scenario)?;
+    folder.keep();
+    Ok(path)
 }
 
 fn seed(of_caller: Option<u64>, variable: &OsStr) -> Result<u64, String> {

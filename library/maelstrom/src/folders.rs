@@ -3,18 +3,18 @@
 //! A program can see the path of its folder. All paths have the same length, so that its memory is laid out alike in each run.
 
 use std::cell::RefCell;
-use std::fs::DirBuilder;
-use std::io::{self, ErrorKind};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use seedbed_contract::NodeId;
+use seedbed_runner::__private::create_temporary_folder;
 
 use crate::process::Guardian;
 
-/// How many names are tried for the folder of this process.
-const NAMES_MAX: u32 = 1000;
+/// The folder of this process, once a node has needed it. Its guardian removes it when the process ends in any way.
+static OF_PROCESS: Mutex<Option<(PathBuf, Guardian)>> = Mutex::new(None);
 
 thread_local! {
     /// The folder of the run on this thread, once a node has needed it.
@@ -67,29 +67,19 @@ fn unlock(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// A guardian removes this folder when the process ends in any way.
 fn of_process() -> io::Result<PathBuf> {
-    static MADE: Mutex<Option<(PathBuf, Guardian)>> = Mutex::new(None);
-    let mut made = MADE.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut made = OF_PROCESS.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some((folder, _)) = &*made {
         return Ok(folder.clone());
     }
-    for number in 0..NAMES_MAX {
-        let folder = std::path::absolute(std::env::temp_dir())?
-            .join(format!("seedbed-nodes-{:07}-{number:03}", std::process::id()));
-        match create_private(&folder) {
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => continue,
-            created => created?,
-        }
-        *made = Some((folder.clone(), Guardian::of_folder(&folder)?));
-        return Ok(folder);
-    }
-    Err(ErrorKind::AlreadyExists.into())
+    let folder = create_temporary_folder(&std::env::temp_dir(), "seedbed-nodes-")?;
+    *made = Some((folder.clone(), Guardian::of_folder(&folder)?));
+    Ok(folder)
 }
 
-fn create_private(folder: &Path) -> io::Result<()> {
-    let builder = &mut DirBuilder::new();
-    #[cfg(unix)]
-    std::os::unix::fs::DirBuilderExt::mode(builder, 0o700);
-    builder.create(folder)
+/// The random name of the folder of this process, if it has one yet.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub(crate) fn name_of_process() -> Option<String> {
+    let made = OF_PROCESS.lock().unwrap_or_else(PoisonError::into_inner);
+    Some(made.as_ref()?.0.file_name()?.to_str()?.to_owned())
 }

@@ -5,10 +5,10 @@ use seedbed_tracer::__private::CallLog;
 
 /// `None` unless the run on this thread logs system calls.
 pub(crate) fn log() -> Option<CallLog> {
-    logs_syscalls().then_some(|line| log_syscall(without_process_id(line)))
+    logs_syscalls().then_some(|line| log_syscall(without_random_name(line)))
 }
 
-/// The paths of the nodes' [folders](crate::folders) include the ID of this process, which differs from run to run.
-fn without_process_id(line: &str) -> String {
-    line.replace(&format!("seedbed-nodes-{:07}", std::process::id()), "seedbed-nodes")
+/// The paths of the nodes' [folders](crate::folders) include a random name, which differs from run to run.
+fn without_random_name(line: &str) -> String {
+    crate::folders::name_of_process().map_or_else(|| line.into(), |name| line.replace(&name, "seedbed-nodes"))
 }

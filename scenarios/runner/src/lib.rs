@@ -60,7 +60,7 @@ pub mod __private {
     pub use crate::common::raw_folder::{RawFolder, Written};
     pub use crate::common::remarks::{note_uncounted, warn_of_overload, warn_of_results};
     pub use crate::common::run_context::{leave_last_output, log_syscall, logs_syscalls, step_limit};
-    pub use crate::common::scratch::remove_while_in_use;
+    pub use crate::common::scratch::{create_temporary_folder, remove_while_in_use};
     pub use crate::common::shell::quoted_program;
     pub use crate::execution::event_loop::EventLoop;
     pub use crate::execution::observer::events::{drain_ended_requests, note_fault};

@@ -3,7 +3,7 @@
 use std::fs::{self, DirEntry, File};
 use std::io::Seek;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::RwLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -14,7 +14,6 @@ use seedbed_core_files::CHUNK;
 use seedbed_real::commands::Done;
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{ClientError, Endpoints, plain, status_of};
-use seedbed_real::commands::nodes::random;
 
 use super::checksum;
 use super::conflicts::Obstacles;
@@ -126,18 +125,18 @@ fn in_parallel(
 
 /// Uploads standard input. A temporary file takes it first, because an upload needs the checksum, and may have to be repeated.
 pub(super) fn put_input(remote: &mut Remote, name: &str, expect: Option<u64>) -> Done {
-    let path = std::env::temp_dir().join(format!("seedbed-{}", random()));
     let spool = || {
-        let mut file = File::options().read(true).write(true).create_new(true).mode(0o600).open(&path)?;
-        fs::remove_file(&path)?;
+        let mut file = tempfile::tempfile()?;
         let size = std::io::copy(&mut std::io::stdin().lock(), &mut file)?;
         file.rewind().map(|()| (file, size))
     };
     let (file, size) =
         spool().with_context(|| format!("cannot keep standard input in {}", shown(&std::env::temp_dir())))?;
     Obstacles::of(remote, name)?.check(name)?;
-    let (local, transfer) =
-        (LocalFile { name: name.into(), path, size }, Transfer::new(Extent::File, [size].into_iter())?);
+    let (local, transfer) = (
+        LocalFile { name: name.into(), path: "-".into(), size },
+        Transfer::new(Extent::File, [size].into_iter())?,
+    );
     transfer.file(remote, name, size, |remote, report| local.upload(&file, remote, expect, None, report))?;
     transfer.finish("uploaded")
 }

@@ -182,3 +182,32 @@ fn a_real_run_says_how_long_it_takes_and_cleans_up_when_it_is_ended() {
         assert_eq!(folders().count(), 0);
     }
 }
+
+#[test]
+fn each_new_project_ignores_its_results() {
+    let fixture = Fixture::new("new-ignored");
+    let source = ["--seedbed", env!("CARGO_MANIFEST_DIR")];
+    let mut kinds = vec![vec!["--python"], vec!["--protocol"], vec!["--library"]];
+    if cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+        kinds.push(vec!["--servers"]);
+    }
+    for kind in
+        [&["--policy", "node"][..], &["--election"], &["--consensus"], &["--crdt"], &["--sync", "delta"]]
+    {
+        kinds.extend(["python", "rust"].map(|language| [&["--language", language], kind].concat()));
+    }
+    for (number, kind) in kinds.iter().enumerate() {
+        let name = format!("mine{number}");
+        let is_crate = ["--protocol", "--library", "rust"].iter().any(|word| kind.contains(word));
+        let source = if is_crate { source.as_slice() } else { &[] };
+        let told = fixture.seedbed(["new"].iter().chain(kind).chain(&[name.as_str()]).chain(source).copied());
+        assert_eq!(told.code, 0, "{kind:?}: {}", told.err);
+        assert!(fixture.read(&format!("{name}/.gitignore")).contains("/results\n"), "{kind:?}");
+    }
+
+    // A new repository often has such a file already.
+    std::fs::create_dir(fixture.path("cloned")).unwrap();
+    fixture.write("cloned/.gitignore", "/target\n*.log");
+    assert_eq!(fixture.seedbed(["new", "--python", "cloned"]).code, 0);
+    assert!(fixture.read("cloned/.gitignore").starts_with("/target\n*.log\n/results\n"));
+}

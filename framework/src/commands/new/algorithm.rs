@@ -161,7 +161,6 @@ impl AlgorithmTemplate {
         let rivals = include_str!("../../../template/algorithm/rivals/lib.rs")
             .replace("RIVALS", &rivals.collect::<Vec<_>>().join("\n        "));
         let main = include_str!("../../../template/algorithm/main.rs").replace("WRAPPER", self.wrapper);
-        let (ignore_file, ignored) = own_crate::IGNORED;
         vec![
             manifest("Cargo.toml", include_str!("../../../template/algorithm/manifest.toml")),
             manifest("rivals/Cargo.toml", include_str!("../../../template/algorithm/rivals/manifest.toml")),
@@ -170,7 +169,6 @@ impl AlgorithmTemplate {
             file(CLUSTER_FILE, CLUSTER),
             file("src/main.rs", &main),
             file("src/algorithm.rs", self.rust),
-            file(ignore_file, ignored),
         ]
     }
 }

@@ -1,6 +1,7 @@
 //! `seedbed new`: a scenario, a protocol, a policy or the glue of a library to start from.
 
 mod algorithm;
+mod gitignore;
 mod own_crate;
 mod policy;
 mod python;
@@ -188,6 +189,12 @@ fn unknown(name: &str, library: &Library) -> String {
 /// Whether the file has been written before, with the same text.
 fn is_there(path: &Path, text: &Builtin) -> bool {
     fs::read(path).is_ok_and(|there| there == text.text.as_bytes())
+}
+
+/// Writes the files of a project, whose paths begin with its `folder`, and its `.gitignore`.
+fn write_project(folder: &str, files: &[(PathBuf, impl AsRef<[u8]>)]) -> anyhow::Result<()> {
+    write(files)?;
+    gitignore::write(Path::new(folder))
 }
 
 /// Writes files and the folders that they are in; if one exists, none is written.

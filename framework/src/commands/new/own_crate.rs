@@ -39,8 +39,6 @@ pub(super) struct Template {
 }
 
 const MANIFEST: (&str, &str) = ("Cargo.toml", include_str!("../../../template/manifest.toml"));
-pub(super) const IGNORED: (&str, &str) =
-    (".gitignore", "/target\n/results\n/found\n/.seedbed\n/incident.html\n");
 
 /// A package cannot hold files of another one, so three of these files are copies of those in `examples/rumour`.
 pub(super) const PROTOCOL: Template = Template {
@@ -52,7 +50,6 @@ pub(super) const PROTOCOL: Template = Template {
         ("src/main.rs", include_str!("../../../template/main.rs")),
         ("src/protocol.rs", include_str!("../../../template/protocol.rs")),
         ("src/tests.rs", include_str!("../../../template/tests.rs")),
-        IGNORED,
     ],
     places: &["\"rumour\"", "rumour.toml", "list rumour", "# rumour", "`rumour run"],
     holds: "a protocol, a scenario and tests",
@@ -69,7 +66,6 @@ pub(super) const LIBRARY: Template = Template {
         ("src/main.rs", include_str!("../../../template/library/main.rs")),
         ("src/glue.rs", include_str!("../../../template/library/glue.rs")),
         ("src/replica.rs", include_str!("../../../template/library/replica.rs")),
-        IGNORED,
     ],
     places: &["\"register\"", "register.toml", "list register", "# register", "found/register-"],
     holds: "a small library, its glue and a scenario",
@@ -140,7 +136,7 @@ pub(super) fn write(example: Example, name: &str, seedbed: Option<&str>, registr
     {
         files.push((Path::new(name).join("Cargo.lock"), versions));
     }
-    super::write(&files)?;
+    super::write_project(name, &files)?;
     let (holds, first_command) = match example {
         Example::Template(template) => (template.holds, template.first_command),
         Example::Textbook(_) => ("a protocol of the textbook, its scenarios and tests", "run"),
@@ -171,7 +167,7 @@ impl Example {
                      clone the repository, and name its folder with --seedbed",
                 )?;
                 let mut files = chapter.files(&checkout, name)?;
-                files.extend([MANIFEST, IGNORED].map(|file| PROTOCOL.file(file, name, source)));
+                files.push(PROTOCOL.file(MANIFEST, name, source));
                 Ok(files)
             }
         }

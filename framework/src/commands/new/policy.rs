@@ -149,13 +149,11 @@ impl PolicyTemplate {
             )
             .replace("SYSTEM", self.system)
             .replace("SIMULATED", self.simulated);
-        let (ignore_file, ignored) = own_crate::IGNORED;
         vec![
             manifest,
             file("my-policy.toml", self.scenario),
             file("src/main.rs", &main),
             file("src/policy.rs", self.rust),
-            file(ignore_file, ignored),
         ]
     }
 }

@@ -84,7 +84,8 @@ pub(super) fn write_folder(
     files.extend(texts.cluster.map(|text| (CLUSTER_FILE.into(), text)));
     let listed = files.iter().map(|(file, _)| file.as_str()).collect::<Vec<_>>().join(", ");
     files.push((format!("test_{module}.py"), texts.test));
-    super::write(
+    super::write_project(
+        folder,
         &files.into_iter().map(|(file, text)| (Path::new(folder).join(file), text)).collect::<Vec<_>>(),
     )?;
     let program = registry.loader().map_or_else(|| "seedbed".into(), |_| program());

@@ -18,7 +18,7 @@ pub(super) fn write(name: &str) -> Done {
         ("client.py", include_str!("../../../template/servers/client.py")),
         (scenario.as_str(), include_str!("../../../template/servers/scenario.toml")),
     ];
-    super::write(&files.map(|(file, text)| (Path::new(name).join(file), text)))?;
+    super::write_project(name, &files.map(|(file, text)| (Path::new(name).join(file), text)))?;
     let program = program();
     print(&format!(
         "wrote server.py, client.py and {scenario} in {name}. Next:\n  cd {name}\n  {program} run {scenario}\n  {program} hunt {scenario} --first\n"

@@ -43,7 +43,7 @@ def _end_soon() -> None:
 def _connect(address: str) -> Any:
     is_file = os.path.isfile(address)
     if not is_file and ":" not in address:
-        raise ValueError("expected an address such as tcp://127.0.0.1:8786, or a scheduler file that exists")
+        raise ValueError("expected an address such as tls://scheduler:8786, or a scheduler file that exists")
     client = import_module("distributed").Client
     return client(scheduler_file=address) if is_file else client(address)
 

@@ -36,7 +36,9 @@ impl Node for Puppet {
             since: Some("2026-11-21T09:33:00.123Z".into()),
             role: "leader".into(),
             facts: [("leader".into(), "n0".into()), ("term".into(), "3".into())].into(),
-            links: vec![LinkStatus { up: true, ..LinkStatus::default() }, LinkStatus::default()],
+            links: [(8, true), (9, false)]
+                .map(|(peer, up)| LinkStatus { peer: NodeId(peer), up, ..LinkStatus::default() })
+                .into(),
             events: self.log.last(10),
             ..Status::default()
         }
@@ -81,8 +83,10 @@ impl Stand {
     fn with(node: u32, log: EventLog, listen: &str) -> Self {
         let runtime = Runtime::new().expect("threads");
         let puppet = Arc::new(Puppet { node: NodeId(node), log, up: true.into() });
-        let settings = Settings::new(listen.parse().expect("an address"))
+        let mut settings = Settings::new(listen.parse().expect("an address"))
             .with_token(Token::new(TOKEN).expect("long enough"));
+        // These tests are about what the commands print. Off loopback, reads still need the token.
+        settings.has_open_reads = true;
         let server = runtime
             .block_on(HttpServer::start(settings, Arc::clone(&puppet) as Arc<dyn Node>))
             .expect("somewhere to listen");
@@ -132,7 +136,12 @@ fn status_shows_a_node_in_a_line_with_its_last_events() {
     let table = "node     role    leader  term  life  up since              links  last event\n\
                  n0 anna  leader  n0      3     2     2026-11-21 09:33:00Z  1/2    09:34:00.123 notice Leading term 7\n";
     let events: String = (3..=7).map(line).collect();
-    assert_eq!((told.code, told.out), (0, format!("{table}\nlast events\n{events}")), "{}", told.err);
+    assert_eq!(
+        (told.code, told.out),
+        (0, format!("{table}The node is ready.\n\nlast events\n{events}")),
+        "{}",
+        told.err
+    );
 }
 
 #[test]
@@ -146,7 +155,7 @@ fn status_of_several_nodes_is_that_of_the_worst() {
     assert_eq!(ask(&[]).code, 0);
     second.puppet.up.store(false, Ordering::Relaxed);
     let told = ask(&[]);
-    assert_eq!((told.code, told.out.lines().count()), (1, 3), "{}", told.err);
+    assert_eq!((told.code, told.out.lines().count()), (1, 4), "{}", told.err);
     assert!(told.out.lines().nth(2).unwrap().starts_with("n1 anna  down"), "{}", told.out);
 
     second.close();

@@ -12,7 +12,7 @@ use seedbed_contract::{
 };
 use serde::Serialize;
 
-use crate::{Ask, Command, Load, Notice, ROLES, Reply};
+use crate::{Ask, Command, Load, Notice, ROLES, Reply, leaderless_reason};
 
 /// The state of one node, which begins each life as its default. The types mean what those of [`Protocol`] mean.
 pub trait Election: Clone + Default + Serialize + Send + 'static {
@@ -176,6 +176,10 @@ impl<E: Election> Subject for Node<E> {
     fn facts(&self) -> Vec<(&'static str, String)> {
         let leader = self.leader().map_or_else(|| "none".into(), |leader| leader.to_string());
         vec![("leader", leader), ("term", self.election.term().to_string())]
+    }
+
+    fn unready(&self) -> Option<String> {
+        leaderless_reason(self.leader())
     }
 
     fn mismatch(_: &E::Params, load: &Load) -> Option<(&'static str, Problem)> {

@@ -240,6 +240,11 @@ fn leader_fact(elector: &impl Elector) -> (&'static str, String) {
     ("leader", elector.leader().map_or_else(|| "none".into(), |leader| leader.to_string()))
 }
 
+/// Why a node cannot name a leader to its clients; none if it can.
+fn leaderless_reason(leader: Option<NodeId>) -> Option<String> {
+    leader.is_none().then(|| "there is no leader".into())
+}
+
 /// The metrics of all elections, one for each kind of message of this one, and those of its terms.
 fn metrics_of<E: Elector>() -> Vec<Metric> {
     let of_kinds = E::KINDS.iter().map(|kind| &kind.metric);

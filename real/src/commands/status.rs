@@ -1,20 +1,23 @@
 //! `seedbed status`: what nodes are at the moment.
 
+use std::time::{Duration, Instant};
+
 use anyhow::bail;
 use clap::Args;
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 pub use seedbed_framework::commands::columns::aligned;
-use seedbed_runtime::http::Health;
+use seedbed_runtime::http::verdict::{self, Level, Verdict as ClusterVerdict};
+use seedbed_runtime::http::{Cloud, Health};
 use seedbed_sort::ColdSort;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::client::{Client, Endpoints, plain, words};
+use super::client::{Client, ClientError, Endpoints, plain, words};
 use super::{Done, Verdict, print};
 use crate::deploy::duplicate::duplicate_warning;
 
-/// Show the roles, links and latest events of a cluster's nodes.
+/// Show a cluster's nodes and latest events, and say what is wrong.
 #[derive(Args, Debug)]
 #[command(after_help = "One node reports on the whole cluster.
 
@@ -24,9 +27,9 @@ Examples:
   seedbed status --api http://10.0.0.5:7200 --token-file token
 
 Exit codes:
-  0  all nodes that --api names are ready
-  1  one of them is not ready, the disk of any member hangs, replication has stalled, or a worker is rested
-  2  one of them cannot be reached")]
+  0  the verdict is green
+  1  it is yellow or red: for example, a member is down or not ready
+  2  a node that --api names cannot be reached")]
 pub(super) struct Status {
     #[command(flatten)]
     endpoints: Endpoints,
@@ -38,8 +41,12 @@ pub(super) struct Status {
 /// How many of a node's last events are shown, if it is the only one.
 const EVENTS_SHOWN: usize = 5;
 
-/// The names of the facts that are sentences, and get a line instead of a column. Only a trouble changes the exit code.
-const TROUBLE: &str = "trouble";
+/// After its start, a node may need this long to hear that all is well. The command waits for that, and asks again after each pause.
+const SETTLING: Duration = Duration::from_secs(3);
+const SETTLING_PAUSE: Duration = Duration::from_millis(100);
+
+/// The names of the facts that are sentences, and get a line instead of a column. Only a trouble changes the verdict.
+const TROUBLE: &str = Health::TROUBLE;
 const WARNING: &str = "warning";
 
 /// A table of these fields of each item.
@@ -67,11 +74,14 @@ impl Status {
         let mut duplicates = OrderedSet::new();
         let mut troubles = OrderedSet::new();
         let mut members = Vec::new();
+        let mut verdicts = Vec::new();
         for client in &clients {
-            match client.get("/api/v1/status") {
-                Ok(mut status) => {
+            match Report::settled(client) {
+                Ok(Report { mut status, summaries, verdict }) => {
                     status["api"] = client.base().into();
-                    members = summaries(client);
+                    status["verdict"] = json!(verdict);
+                    verdicts.push(verdict);
+                    members = summaries;
                     let found = troubles_of(&status, &members);
                     if !found.is_empty() {
                         status["troubles"] = found.clone().into();
@@ -88,7 +98,13 @@ impl Status {
                 }
             }
         }
-        let trouble_lines: String = troubles.iter().map(|trouble| plain(trouble) + "\n").collect();
+        // Of equally severe verdicts, that of the first node.
+        let verdict = verdicts.into_iter().rev().max_by_key(|verdict| verdict.level);
+        let sentence = verdict.as_ref().map_or("", |verdict| &verdict.text);
+        // The verdict names only the first stall, and may cut a long trouble.
+        let further = troubles.iter().map(String::as_str).filter(|trouble| !sentence.contains(trouble));
+        let trouble_lines: String =
+            further.chain(verdict.is_some().then_some(sentence)).map(|line| plain(line) + "\n").collect();
         match (self.json, statuses.as_slice()) {
             (true, _) => statuses.iter().try_for_each(|status| print(&format!("{status}\n")))?,
             (false, [status]) if unreachable.is_empty() => {
@@ -103,8 +119,54 @@ impl Status {
         if !unreachable.is_empty() {
             bail!("{}", unreachable.join("\nerror: "));
         }
-        let are_ready = statuses.iter().all(|status| status["up"] == true && status["unready"].is_null());
-        Ok(if are_ready && troubles.is_empty() { Verdict::Holds } else { Verdict::Violated })
+        Ok(verdict.as_ref().map_or(Verdict::Violated, outcome_of))
+    }
+}
+
+/// How a command ends that shows this verdict: with 0 only for green.
+#[must_use]
+pub fn outcome_of(verdict: &ClusterVerdict) -> Verdict {
+    if verdict.level == Level::Good { Verdict::Holds } else { Verdict::Violated }
+}
+
+/// What one node says of itself and of its cluster.
+struct Report {
+    status: Value,
+    summaries: Vec<Value>,
+    verdict: ClusterVerdict,
+}
+
+impl Report {
+    /// Right after `seedbed up`, each node is ready, but may not have heard that of the others yet.
+    fn settled(client: &Client) -> Result<Self, ClientError> {
+        let began = Instant::now();
+        loop {
+            let report = Self::of(client)?;
+            let uptime = Duration::from_nanos(report.status["uptime_ns"].as_u64().unwrap_or_default());
+            let is_young = report.status["up"] == true && uptime.max(began.elapsed()) < SETTLING;
+            if report.verdict.level == Level::Good || !is_young {
+                return Ok(report);
+            }
+            std::thread::sleep(SETTLING_PAUSE);
+        }
+    }
+
+    fn of(client: &Client) -> Result<Self, ClientError> {
+        let status = client.get("/api/v1/status")?;
+        let summaries = summaries(client);
+        let route =
+            if status["protocol"] == Cloud::PROTOCOL { "/api/v1/cloud/verdict" } else { verdict::ROUTE };
+        let verdict = match client.get(route) {
+            Ok(verdict) => ClusterVerdict::deserialize(verdict).unwrap_or_else(|error| {
+                ClusterVerdict::bad(format!("The node's verdict cannot be read: {error}."))
+            }),
+            // During a rolling upgrade, a node of release 0.2.5 tells only its summaries.
+            Err(error) if error.status == Some(404) => {
+                verdict::of_members(NodeId::deserialize(&status["node"]).unwrap_or_default(), &summaries)
+            }
+            Err(error) => ClusterVerdict::bad(format!("The node gives no verdict: {error}.")),
+        };
+        Ok(Self { status, summaries, verdict })
     }
 }
 

@@ -7,7 +7,8 @@ use std::net::SocketAddr;
 use seedbed_contract::settings::Problems;
 use seedbed_runner::run::Registry;
 use seedbed_runtime::http::axum::Router;
-use seedbed_runtime::http::{HostedNode, Inside, Token};
+use seedbed_runtime::http::verdict::{Examiner, Verdict};
+use seedbed_runtime::http::{BoxFuture, HostedNode, Inside, Token};
 use seedbed_runtime::store::StoreError;
 
 use super::{Change, LogHook, Run, Site, StoredService, StoredVoters};
@@ -15,6 +16,12 @@ use super::{Change, LogHook, Run, Site, StoredService, StoredVoters};
 /// A protocol whose [secret](seedbed_contract::Subject::SECRET) has this name encrypts the data of users with it. `seedbed up`
 /// keeps that secret in a file of its own, and other machines can reach the nodes only with TLS.
 pub const CLUSTER_KEY_PARAMETER: &str = "cluster_key";
+
+/// Looks at a service of a running node twice a second. What it finds reaches the verdict of every member.
+pub trait ServiceWatch: Send {
+    /// The worst trouble that the state of this node shows. It must be cheap, and send no request.
+    fn look<'a>(&'a mut self, service: &'a HostedNode) -> BoxFuture<'a, Option<Verdict>>;
+}
 
 /// The hooks of a protocol. Each has a default that suits a protocol without a replicated log.
 pub trait Operations: Send + Sync {
@@ -73,6 +80,16 @@ pub trait Operations: Send + Sync {
     /// not say so: nodes hear of a revocation at different times, so their quorums might not overlap.
     fn forgets_revoked_members(&self) -> bool {
         false
+    }
+
+    /// Finds the troubles that only some of the nodes can know.
+    fn watch(&self) -> Option<Box<dyn ServiceWatch>> {
+        None
+    }
+
+    /// Finds the troubles that any node can ask for, whenever a cluster of this protocol alone needs a verdict.
+    fn examiner(&self) -> Option<Examiner> {
+        None
     }
 
     /// What answers at the node's port for S3, if it is this protocol.

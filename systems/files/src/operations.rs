@@ -10,6 +10,7 @@ use seedbed_core_files::cipher::{cluster_keys, opens_envelope};
 use seedbed_core_files::{Catalogue, Entry, NodeState, Parameters, Record};
 use seedbed_real::deploy::{Change, LogHook, Operations, Run, Site, StoredService};
 use seedbed_runtime::http::Inside;
+use seedbed_runtime::http::verdict::Examiner;
 use seedbed_runtime::identity::FIRST_JOINED;
 use seedbed_runtime::store::StoreError;
 use seedbed_system_log::stored::newest_log;
@@ -22,6 +23,10 @@ pub(crate) struct FilesOperations;
 impl Operations for FilesOperations {
     fn log(&self) -> Option<&dyn LogHook> {
         Some(&*crate::LOG)
+    }
+
+    fn examiner(&self) -> Option<Examiner> {
+        Some(crate::health::trouble::examine)
     }
 
     fn s3(&self, site: &Site, inside: &Inside) -> Option<Router> {

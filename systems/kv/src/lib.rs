@@ -1,6 +1,7 @@
 //! Replicated keys and values: the registration of the protocol `kv`, its REST resources and its command.
 
 mod commands;
+pub mod health;
 mod lock;
 pub mod rest;
 
@@ -16,7 +17,9 @@ use clap::Subcommand;
 use seedbed_core_kv::Kv;
 use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
+use seedbed_real::deploy::{LogHook, Operations};
 use seedbed_runner::run::Registry;
+use seedbed_runtime::http::verdict::Examiner;
 use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
 
 /// The script that adds this system's views to the page of a cloud.
@@ -31,7 +34,23 @@ static LOG: LazyLock<ReplicatedLog> = LazyLock::new(|| LogAccess::<Kv, _>::machi
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
 pub fn register(registry: Registry) -> Registry {
-    Registration::default().resources(rest::resources()).views(VIEWS).operations(&*LOG).add_to(registry, "kv")
+    Registration::default()
+        .resources(rest::resources())
+        .views(VIEWS)
+        .operations(&KvOperations)
+        .add_to(registry, "kv")
+}
+
+struct KvOperations;
+
+impl Operations for KvOperations {
+    fn log(&self) -> Option<&dyn LogHook> {
+        Some(&*LOG)
+    }
+
+    fn examiner(&self) -> Option<Examiner> {
+        Some(health::examine)
+    }
 }
 
 /// The commands of this system.

@@ -2,6 +2,7 @@
 
 mod commands;
 pub mod compute;
+mod health;
 mod programs;
 pub mod rest;
 
@@ -12,7 +13,7 @@ use seedbed_core_tasks::cluster::{Cluster, Record};
 use seedbed_loop_tasks as _; // Only a crate that is named lends its optimised code.
 use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
-use seedbed_real::deploy::{LogHook, Operations};
+use seedbed_real::deploy::{LogHook, Operations, ServiceWatch};
 use seedbed_runner::run::Registry;
 use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
 
@@ -69,6 +70,10 @@ impl Operations for HubOperations {
 
     fn has_hubs(&self) -> bool {
         true
+    }
+
+    fn watch(&self) -> Option<Box<dyn ServiceWatch>> {
+        Some(Box::new(health::HubWatch::default()))
     }
 
     fn flags_in_a_cloud(&self) -> &'static [&'static str] {

@@ -13,7 +13,7 @@ use crate::policy::TimeoutPolicy;
 use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, TERM_PROMISES,
-    directions_of, leader_fact, metrics_of, unused_by_all,
+    directions_of, leader_fact, leaderless_reason, metrics_of, unused_by_all,
 };
 
 const LACKS_CHECK_QUORUM: &str = "`pre_vote` is set without `check_quorum`: under a partial partition, a leader that has lost its \
@@ -103,7 +103,12 @@ impl Subject for Raft {
     }
 
     fn facts(&self) -> Vec<(&'static str, String)> {
-        vec![leader_fact(self), ("term", self.term.to_string())]
+        let voters: Vec<String> = self.voters.ids().iter().map(ToString::to_string).collect();
+        vec![leader_fact(self), ("term", self.term.to_string()), ("voters", voters.join(" "))]
+    }
+
+    fn unready(&self) -> Option<String> {
+        leaderless_reason(self.leader())
     }
 
     fn caveats() -> &'static [&'static str] {

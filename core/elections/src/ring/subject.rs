@@ -10,7 +10,7 @@ use super::{Config, Leg, Message, Order, Parameters, Phase, Ring};
 use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, directions_of,
-    leader_fact, metrics_of, unused_by_all,
+    leader_fact, leaderless_reason, metrics_of, unused_by_all,
 };
 
 impl Subject for Ring {
@@ -66,6 +66,10 @@ impl Subject for Ring {
 
     fn facts(&self) -> Vec<(&'static str, String)> {
         vec![leader_fact(self)]
+    }
+
+    fn unready(&self) -> Option<String> {
+        leaderless_reason(self.leader())
     }
 
     fn caveats() -> &'static [&'static str] {

@@ -6,6 +6,7 @@
 mod disk;
 mod probe;
 mod replication;
+mod services;
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -16,13 +17,15 @@ use seedbed_runtime::__private::{
     Findings, disk_activities, set_findings, take_background_errors, waiting_peers,
 };
 use seedbed_runtime::http::events::NodeSnapshot;
+use seedbed_runtime::http::verdict::Verdict;
 use seedbed_runtime::http::{Health, Stall};
 use seedbed_runtime::link::Peers;
 
 use self::disk::DiskWatch;
 use self::probe::Probe;
 use self::replication::{BusyLinks, StallWatch};
-use super::Site;
+use self::services::WatchedService;
+use super::{Operations, Site};
 
 /// The time between two looks.
 const TICK: Duration = Duration::from_millis(500);
@@ -39,12 +42,14 @@ pub(super) struct Monitor {
     disk: DiskWatch,
     stalls: StallWatch,
     busy_links: BusyLinks,
+    /// In the order of the site's services.
+    watched: Vec<WatchedService>,
     /// What it has found at its last look.
     health: Health,
 }
 
 impl Monitor {
-    pub(super) fn new(site: Site, peers: Peers) -> io::Result<Self> {
+    pub(super) fn new(site: Site, peers: Peers, operations: &[&dyn Operations]) -> io::Result<Self> {
         let mut disk = DiskWatch::default();
         let mut folders = Vec::new();
         for (_, service) in site.services() {
@@ -57,7 +62,10 @@ impl Monitor {
         let probe = Probe::start(folders, &mut disk)?;
         let stalls = StallWatch::default();
         let busy_links = BusyLinks::default();
-        Ok(Self { site, peers, probe, disk, stalls, busy_links, health: Health::default() })
+        let start =
+            |(index, operations): (usize, &&dyn Operations)| WatchedService::start(&site, index, *operations);
+        let watched = operations.iter().enumerate().map(start).collect();
+        Ok(Self { site, peers, probe, disk, stalls, busy_links, watched, health: Health::default() })
     }
 
     /// Runs until the runtime of the node ends.
@@ -82,6 +90,8 @@ impl Monitor {
 
         let mut health = Health::default();
         health.disk_hangs = hung_disk.is_some();
+        let concerns = self.watched.iter().zip(&snapshots).flat_map(|(it, snapshot)| it.concerns(snapshot));
+        health.concern = concerns.reduce(Verdict::and);
         health.link_busy = self.busy_links.look(&waiting, passed);
         if health.disk_hangs || !hung_peers.is_empty() {
             // The disk is the cause, and the status names it. Replication gets its whole time once the disk works again.
@@ -101,6 +111,8 @@ impl Monitor {
                 hung_disk: hung_disk.clone(),
                 better_reason: leaderless_reason(snapshot, &hung_peers),
                 room: self.probe.room(index),
+                leadership: self.watched[index].leadership.clone(),
+                examiner: self.watched[index].examiner,
             };
             set_findings(&service.observed, findings);
         }

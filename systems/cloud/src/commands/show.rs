@@ -3,13 +3,13 @@
 use clap::Args;
 use seedbed_real::commands::client::{Endpoints, plain};
 use seedbed_real::commands::nodes::Nodes;
-use seedbed_real::commands::status::aligned;
+use seedbed_real::commands::status::{aligned, outcome_of};
 use seedbed_real::commands::{Done, Verdict, print};
 use seedbed_runtime::http::rest::escaped;
+use seedbed_runtime::http::verdict;
 
 use crate::node::audit::Line;
 use crate::node::overview::{NodeState, Overview};
-use crate::node::verdict::{self, Level};
 
 /// The records in one request.
 const PAGE: usize = 5000;
@@ -46,7 +46,7 @@ impl Status {
             }
             overview.notes.iter().try_for_each(|note| print(&format!("{}\n", plain(note))))?;
         }
-        Ok(if verdict.level == Level::Good { Verdict::Holds } else { Verdict::Violated })
+        Ok(outcome_of(&verdict))
     }
 }
 

@@ -9,6 +9,7 @@ use seedbed_contract::NodeId;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_real::deploy::Address;
 use seedbed_runtime::__private::Clocks;
+use seedbed_runtime::http::verdict::{Verdict, of_links};
 use seedbed_runtime::http::{Health, HostedNode};
 use seedbed_system_files::__private::{Usage, usage};
 use serde::{Deserialize, Serialize};
@@ -43,6 +44,9 @@ pub(crate) struct Overview {
     pub(crate) storage: Option<Usage>,
     #[serde(skip)]
     pub(super) files: FilesState,
+    /// A warning if two running nodes do not reach each other.
+    #[serde(skip)]
+    pub(super) broken_link: Option<Verdict>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -142,6 +146,10 @@ impl ServiceState {
 impl Overview {
     pub(crate) fn find(&self, node: NodeId) -> Option<&NodeState> {
         self.nodes.iter().find(|known| known.node == node)
+    }
+
+    pub(super) fn name_of(&self, node: NodeId) -> String {
+        self.find(node).map_or_else(|| node.to_string(), |known| known.name.clone())
     }
 
     /// The nodes whose disks hang.
@@ -265,6 +273,7 @@ impl CloudNode {
             notes,
             storage: None,
             files: FilesState::NotChecked,
+            broken_link: of_links(&summaries),
         }
     }
 }

@@ -4,9 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::Access;
-use seedbed_core_kv::{KEY_MAX, Store, VALUE_MAX};
-use seedbed_core_log::Group;
-use seedbed_runtime::http::{ApiState, HostedNode};
+use seedbed_runtime::http::verdict::is_disk_low;
 use serde_json::Value;
 
 use super::CloudNode;
@@ -14,15 +12,8 @@ use super::peers::GLANCE;
 use crate::files::AUDIT;
 
 const MIB: u64 = 1 << 20;
-/// A disk should have one in this many of its bytes free, within the bounds below. The console has the same rule.
-const FREE_SHARE: u64 = 20;
-const FREE_MIN: u64 = 16 * MIB;
-const FREE_MAX: u64 = 2048 * MIB;
 /// Checkpoints and segments of chunks are new files.
 const FREE_INODES_MIN: u64 = 32;
-/// A store of keys should have room for the largest entry, with its overhead. A tiny one needs one in this many bytes free.
-const KV_FREE: u64 = (VALUE_MAX + 2 * KEY_MAX) as u64;
-const KV_FREE_SHARE: u64 = 4;
 
 impl CloudNode {
     /// The first shortage of this node, as sentences that follow its name.
@@ -38,7 +29,9 @@ impl CloudNode {
             return Some(shortage);
         }
         for (name, service) in self.site.services() {
-            if let Some(shortage) = kv_shortage(name, service).await {
+            // The files report their limits with their condition, and the documents with their readiness.
+            let of_keys = seedbed_system_kv::health::shortage(name, service);
+            if let Ok(Some(shortage)) = tokio::time::timeout(GLANCE / 2, of_keys).await {
                 return Some(shortage);
             }
         }
@@ -71,7 +64,7 @@ fn folder_shortage(folder: &Path) -> Option<String> {
         }
     };
     let available = disk.f_bavail.saturating_mul(disk.f_frsize);
-    if is_low(disk.f_blocks.saturating_mul(disk.f_frsize), available) {
+    if is_disk_low(disk.f_blocks.saturating_mul(disk.f_frsize), available) {
         return Some(format!(
             "has a full disk, with {} MiB free at {}. Make room on it.",
             available / MIB,
@@ -84,28 +77,9 @@ fn folder_shortage(folder: &Path) -> Option<String> {
     })
 }
 
-/// A size of 0 is unknown.
-fn is_low(size: u64, available: u64) -> bool {
-    size > 0 && available < (size / FREE_SHARE).clamp(FREE_MIN, FREE_MAX)
-}
-
 /// For a node of an earlier version, whose summary has the figures of one disk.
 pub(super) fn shortage_in_summary(summary: &Value) -> Option<String> {
     let available = summary["disk_available_bytes"].as_u64()?;
-    is_low(summary["disk_size_bytes"].as_u64()?, available)
+    is_disk_low(summary["disk_size_bytes"].as_u64()?, available)
         .then(|| format!("has a full disk, with about {} MiB free. Make room on it.", available / MIB))
-}
-
-/// None for other protocols: the files report their limits with their condition, and the documents with their readiness.
-async fn kv_shortage(name: &str, service: &HostedNode) -> Option<String> {
-    let handle = service.handle::<Group<Store>>()?;
-    let limit = ApiState::internal(handle.clone()).config().rules.size;
-    let me = service.about.node;
-    // The replica of a former member is out of date.
-    let inspection =
-        handle.inspect(move |log: &Group<Store>| log.members().contains(me).then(|| log.machine().size()));
-    let Ok(Some(Some(size))) = tokio::time::timeout(GLANCE / 2, inspection).await else { return None };
-    (limit.saturating_sub(size) < KV_FREE.min(limit / KV_FREE_SHARE)).then(|| {
-        format!("has a full service: {name} holds {size} of {limit} bytes. Delete keys, or raise its parameter `size`.")
-    })
 }

@@ -23,7 +23,7 @@ use super::audit::is_file_name;
 use super::members::Change;
 use super::overview::NodeState;
 use super::peers::{GLANCE, PATIENCE};
-use super::verdict::Verdict;
+use super::verdict::{for_operators, for_users};
 use super::{CloudNode, failed};
 use crate::backup::{self, BACKUP};
 
@@ -189,13 +189,13 @@ async fn overview(node: Node) -> Answered {
     let overview = node.recent_overview().await;
     let mut told = json!(*overview);
     told["verdict"] =
-        json!(Verdict::of(&overview, overview.find(node.me()).ok_or_else(Problem::unexpected_reply)?));
+        json!(for_operators(&overview, overview.find(node.me()).ok_or_else(Problem::unexpected_reply)?));
     Ok(rest::json(&told))
 }
 
 async fn verdict(node: Node, caller: Caller) -> Answered {
     let overview = node.recent_overview().await;
-    let judge = if caller.may(users::Level::Read, "") { Verdict::of } else { Verdict::for_users };
+    let judge = if caller.may(users::Level::Read, "") { for_operators } else { for_users };
     Ok(rest::json(&judge(&overview, overview.find(node.me()).ok_or_else(Problem::unexpected_reply)?)))
 }
 

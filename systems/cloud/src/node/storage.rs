@@ -3,17 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use seedbed_contract::NodeId;
 use seedbed_core_files::{Files, NAME};
 use seedbed_runtime::host::Handle;
+use seedbed_runtime::http::verdict::Level;
+use seedbed_system_files::health::trouble::{Kind, StorageTrouble, files_trouble, timely_condition, unknown};
 use seedbed_system_files::health::{Condition, condition};
 
 use super::CloudNode;
 use super::overview::Overview;
-use super::verdict::{Level, names};
 
-/// How long a status waits for the condition of the files.
-const TIMEOUT: Duration = Duration::from_secs(4);
 /// The time between two attempts of a node that has just started.
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -26,42 +24,6 @@ pub(crate) enum FilesState {
     /// With the reason.
     Unknown(String),
     Known(Condition),
-}
-
-/// Something that is wrong with files or disks.
-pub(super) struct StorageTrouble {
-    pub(super) kind: Kind,
-    pub(super) text: String,
-}
-
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Kind {
-    Unreadable,
-    Unwritable,
-    Shortage,
-    Unknown,
-    FewCopies,
-}
-
-impl Kind {
-    pub(super) const fn level(self) -> Level {
-        if matches!(self, Self::Unreadable | Self::Unwritable) { Level::Bad } else { Level::Warning }
-    }
-
-    /// Whether trouble with the nodes is its usual cause, so that it needs no sentence beside theirs.
-    pub(super) const fn is_symptom(self) -> bool {
-        matches!(self, Self::Unknown | Self::FewCopies)
-    }
-
-    pub(super) const fn text_for_users(self) -> &'static str {
-        match self {
-            Self::Unreadable => "Some files cannot be read.",
-            Self::Unwritable => "Files cannot be written.",
-            Self::Shortage => "The cloud is short of room.",
-            Self::Unknown => "It is not known whether files can be read and written.",
-            Self::FewCopies => "The cloud works, but files have too few copies.",
-        }
-    }
 }
 
 impl CloudNode {
@@ -78,11 +40,7 @@ impl CloudNode {
         if !overview.hung_nodes().is_empty() {
             return FilesState::Unknown("a disk hangs".into());
         }
-        match tokio::time::timeout(TIMEOUT, condition(&files)).await {
-            Ok(Ok(condition)) => FilesState::Known(condition),
-            Ok(Err(problem)) => FilesState::Unknown(problem.detail),
-            Err(_) => FilesState::Unknown("their catalogue does not answer".into()),
-        }
+        timely_condition(&files).await.map_or_else(FilesState::Unknown, FilesState::Known)
     }
 }
 
@@ -99,7 +57,7 @@ pub(super) fn troubles(overview: &Overview) -> Vec<StorageTrouble> {
     let of_files = match &overview.files {
         FilesState::NotChecked => None,
         FilesState::Unknown(reason) => Some(unknown(reason)),
-        FilesState::Known(condition) => files_trouble(overview, condition),
+        FilesState::Known(condition) => files_trouble(condition, |node| overview.name_of(node)),
     };
     let shortage = overview.nodes.iter().find_map(|node| {
         Some(StorageTrouble {
@@ -110,68 +68,4 @@ pub(super) fn troubles(overview: &Overview) -> Vec<StorageTrouble> {
     // A shortage says more than the warnings about files that it causes.
     let of_files = of_files.filter(|trouble| shortage.is_none() || trouble.kind.level() == Level::Bad);
     of_files.into_iter().chain(shortage).collect()
-}
-
-fn unknown(reason: &str) -> StorageTrouble {
-    let text = format!(
-        "It is not known yet whether files can be read and written: {reason}. If that lasts, run `seedbed files health`."
-    );
-    StorageTrouble { kind: Kind::Unknown, text }
-}
-
-fn files_trouble(overview: &Overview, files: &Condition) -> Option<StorageTrouble> {
-    let members =
-        |nodes: &[NodeId]| overview.nodes.iter().filter(|it| nodes.contains(&it.node)).collect::<Vec<_>>();
-    let trouble = |kind, text| Some(StorageTrouble { kind, text });
-    let checking = members(&files.checking);
-    let full = members(&files.full_nodes);
-    let unreadable = |reason: String| {
-        trouble(
-            Kind::Unreadable,
-            format!("Some files cannot be read: {reason}. `seedbed files health --damaged` lists them."),
-        )
-    };
-    // The copies on a node do not count while it checks its disk.
-    if files.unavailable_chunks > 0 && checking.is_empty() {
-        return unreadable(format!(
-            "no running node has a copy of {} of the chunks",
-            files.unavailable_chunks
-        ));
-    }
-    if let Some(count @ 1..) = files.undecryptable_files {
-        return unreadable(format!("no cluster key of this node decrypts {count} of the files"));
-    }
-    if let Some(problem) = files.write_problem() {
-        return trouble(
-            Kind::Unwritable,
-            format!("Files cannot be written: {problem}. See `seedbed files health`."),
-        );
-    }
-    if !full.is_empty() {
-        let text = format!(
-            "There is no room for more files on {}. Make room on the disk, or add a machine. `seedbed files health` shows the limits.",
-            names(&full)
-        );
-        return trouble(Kind::Shortage, text);
-    }
-    if !checking.is_empty() {
-        return Some(unknown(&format!("the chunks on {} are being checked", names(&checking))));
-    }
-    if files.undecryptable_files.is_none() {
-        return Some(unknown("their keys are being checked"));
-    }
-    if files.nodes_with_room < files.copies {
-        let text = format!(
-            "New files get only {} of {} copies, because too few nodes take chunks. See `seedbed files health`, or add a machine.",
-            files.nodes_with_room, files.copies
-        );
-        return trouble(Kind::FewCopies, text);
-    }
-    if files.missing_bytes > 0 {
-        return trouble(
-            Kind::FewCopies,
-            "Some files have too few copies. `seedbed files health` shows the progress of repair.".into(),
-        );
-    }
-    None
 }

@@ -1,6 +1,7 @@
 //! Whether files can be read and written: the facts behind `seedbed files health` and `seedbed cloud status`.
 
 mod machines;
+pub mod trouble;
 pub(crate) mod undecryptable;
 pub(crate) mod usage;
 

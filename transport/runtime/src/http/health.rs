@@ -3,6 +3,8 @@
 use seedbed_contract::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::verdict::{Examiner, Leadership, Verdict};
+
 /// The troubles of a node that no single step shows. Its status and its summary have these keys only if they are set.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(default)]
@@ -17,6 +19,20 @@ pub struct Health {
     /// Whether its bulk data waits for the bandwidth of a link. All members then allow replication more time.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub link_busy: bool,
+    /// The worst trouble that only the services of this node can know, such as that a hub has no worker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub concern: Option<Verdict>,
+}
+
+impl Health {
+    /// The name of the fact in which a protocol tells of a trouble, as a clause.
+    pub const TROUBLE: &str = "trouble";
+
+    /// The [`concern`](Self::concern) for such a fact.
+    #[must_use]
+    pub fn concern_of(trouble: &str) -> Verdict {
+        Verdict::warning(format!("Attention: {trouble}."))
+    }
 }
 
 /// Replication that makes no progress, although the nodes are connected.
@@ -49,6 +65,13 @@ impl Stall {
         };
         format!("replication{service} {way} has stalled: {}", self.cause)
     }
+
+    /// The same as a verdict, with what to do.
+    #[must_use]
+    pub fn verdict(&self, observer: NodeId, name_of: impl Fn(NodeId) -> String) -> Verdict {
+        let stall = self.describe(observer, name_of);
+        Verdict::bad(format!("The {stall}. Check the network between the nodes, and read their logs."))
+    }
 }
 
 /// What the monitor of a deployed node has last found, as one of its services shows it.
@@ -62,6 +85,10 @@ pub struct Findings {
     pub better_reason: Option<String>,
     /// With it, a status needs no call that a hung disk could block.
     pub room: Option<Room>,
+    /// Set if the service has a replicated log.
+    pub leadership: Option<Leadership>,
+    /// What a verdict asks of the service.
+    pub examiner: Option<Examiner>,
 }
 
 /// The size of a disk and its free room, in bytes.

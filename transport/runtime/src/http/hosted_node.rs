@@ -24,6 +24,7 @@ use super::node::{Cut, DiskStatus, Faults, LinkStatus, Node, Status, Way};
 use super::process;
 use super::resources::{Resources, Routes};
 use super::summary;
+use super::verdict::{Leadership, Verdict};
 use crate::host::{self, Handle, LifeHandle};
 use crate::link::fault_injection::{self, Cuts};
 use crate::link::{Count, Counters, Peers};
@@ -184,7 +185,8 @@ impl Node for HostedNode {
                 true => self.observed.unready().borrow().clone(),
                 false => Some("the node is reading its log".into()),
             };
-            // What other nodes tell may change the reason, but never the verdict.
+            let own = own.or_else(|| self.missing_leader(findings.leadership.as_ref()?));
+            // A voter knows best whether it has a leader. What other nodes tell changes only its reason.
             findings.hung_disk.or_else(|| own.map(|own| findings.better_reason.unwrap_or(own)))
         } else {
             Some(NodeError::Down.to_string())
@@ -193,6 +195,10 @@ impl Node for HostedNode {
 
     fn health(&self) -> Health {
         self.observed.findings().health
+    }
+
+    fn examine(&self) -> BoxFuture<'_, Option<Verdict>> {
+        Box::pin(async { self.observed.findings().examiner?(self).await })
     }
 
     fn cluster(&self) -> Vec<Value> {
@@ -320,6 +326,18 @@ impl HostedNode {
     #[must_use]
     pub fn handle<P: Subject>(&self) -> Option<Handle<P>> {
         (&*self.api as &dyn Any).downcast_ref::<ApiOf<P>>().map(|api| api.handle.clone())
+    }
+
+    /// Why it is not ready, if it has no vote and reaches no leader.
+    fn missing_leader(&self, leadership: &Leadership) -> Option<String> {
+        let peers = self.peers.as_ref()?;
+        leadership.unready(self.observed.role(), || {
+            let links = self.observed.snapshot().links;
+            let heard = |(node, summary): (NodeId, Arc<[u8]>)| {
+                summary::heard(node.0, Some(&summary), links.get(&node) == Some(&true))
+            };
+            peers.summaries().into_iter().map(heard).collect()
+        })
     }
 
     /// All members at a glance, with this status for the node itself.

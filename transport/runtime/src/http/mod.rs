@@ -50,6 +50,7 @@ pub mod summary;
 mod testing;
 pub(crate) mod tls;
 pub mod users;
+pub mod verdict;
 mod withdrawal;
 mod write_timeout;
 

@@ -17,6 +17,7 @@ use super::keys::Keys;
 use super::lanes::LaneStatus;
 use super::resources::Routes;
 use super::summary;
+use super::verdict::Verdict;
 
 /// A node as the HTTP server sees it.
 pub trait Node: Debug + Send + Sync + 'static {
@@ -29,6 +30,11 @@ pub trait Node: Debug + Send + Sync + 'static {
     /// What it has found out by watching its disk and its replication.
     fn health(&self) -> Health {
         Health::default()
+    }
+
+    /// The trouble that its protocol finds when it is asked, such as files that cannot be read.
+    fn examine(&self) -> BoxFuture<'_, Option<Verdict>> {
+        Box::pin(std::future::ready(None))
     }
 
     /// All members at a glance, as this node knows them: see [`summary`](super::summary).

@@ -28,6 +28,7 @@ use super::rest::schema;
 use super::rest::{NO_REPLY, NODE_DOWN, excerpt, json};
 use super::route::{Body, Operation, Parameter, Place, Route};
 use super::stream::Cursor;
+use super::verdict;
 
 const ROUTES: &[Route<Arc<App>>] = &[
     Route {
@@ -171,6 +172,16 @@ const ROUTES: &[Route<Arc<App>>] = &[
     },
 ];
 
+/// A cloud has a verdict of its own, and no node must give two.
+const OF_SINGLE_PROTOCOL: &[Route<Arc<App>>] = &[Route {
+    operation: Operation::read(
+        verdict::ROUTE,
+        "What is wrong with the cluster, and what to do.",
+        &[(200, "The verdict that the console and `seedbed status` show.", Body::Json("Verdict"))],
+    ),
+    handler: || get(async |State(app): State<Arc<App>>| json(&verdict::of_node(app.node()).await)),
+}];
+
 const SERVICE: &[Parameter] = &[Parameter {
     name: "service",
     place: Place::Query,
@@ -206,6 +217,9 @@ pub(super) fn router(app: &Arc<App>, extra: Vec<ExtraRoute>) -> Router {
     };
     let mut all: Vec<(Arc<str>, &Operation, MethodRouter)> =
         ROUTES.iter().chain(page::ROUTES).map(bind).collect();
+    if extra.is_empty() {
+        all.extend(OF_SINGLE_PROTOCOL.iter().map(bind));
+    }
     let mut all_schemas = schema::Schemas::new();
     for (name, service) in app.services() {
         let Routes { routes, schemas } = service.routes(app.state());

@@ -35,9 +35,12 @@ pub fn of(status: &Status, api: Option<&str>) -> Value {
     })
 }
 
-/// The same with the troubles of the node. A summary has room for one stall.
+/// The same with the troubles of the node. A summary has room for one stall, and for a short concern.
 pub(super) fn with_health(mut summary: Value, mut health: Health) -> Value {
     health.stalls.truncate(1);
+    if let Some(concern) = &mut health.concern {
+        concern.text = shortened(&concern.text);
+    }
     if let (Value::Object(summary), Value::Object(health)) = (&mut summary, json!(health)) {
         summary.extend(health);
     }
@@ -58,7 +61,7 @@ fn shortened(reason: &str) -> String {
 #[must_use]
 pub fn told(node: &dyn Node, api: Option<&str>) -> Vec<u8> {
     let mut summary = with_health(of(&node.status(), api), node.health());
-    for key in ["unheard", "facts", "unready", "name", "api"] {
+    for key in ["unheard", "facts", "unready", "name", "api", "concern"] {
         let text = summary.to_string();
         if text.len() <= SUMMARY_MAX {
             return text.into_bytes();

@@ -78,6 +78,12 @@ impl NodeView {
         self.lock().up
     }
 
+    /// Its role after its last step.
+    #[must_use]
+    pub fn role(&self) -> &'static str {
+        self.lock().role
+    }
+
     /// Whether the node has taken a step in this life.
     pub(crate) fn has_stepped(&self) -> bool {
         self.lock().steps > 0

@@ -1,6 +1,6 @@
 // The view of all nodes, of their services, and of the node that serves the page.
 
-// A disk should have this share free, within these bounds. `seedbed cloud status` has the same rule.
+// The table marks a disk with less than this share free, within these bounds. The verdict has the same rule.
 const DISK_FREE = { share: 0.05, min: 16 * 2 ** 20, max: 2 * 2 ** 30 };
 const LEADING_ROLES = ["leader", "hub"];
 // Facts that only a protocol's developers need. `seedbed status` and the API have them.
@@ -21,21 +21,10 @@ async function nodesView() {
   learnNames(nodes);
   const ready = nodes.filter((node) => node.up && node.unready == null).length;
   return [
-    ...nodeFindings(nodes),
     heading(`${ready} of ${counted(nodes.length, "node is", "nodes are")} ready`),
     nodesTable(nodes, status),
     ...(status.services?.length ? [heading("Services"), servicesTable(status.services, cloud?.services ?? [], nodes)] : []),
     ownDetails(status),
-  ];
-}
-
-function nodeFindings(nodes) {
-  const full = nodes.find(isDiskLow);
-  const isUp = (number) => nodes.some((node) => node.node === number && node.up);
-  const cut = nodes.find((node) => node.up && node.unheard?.some(isUp));
-  return [
-    full && finding("warning", `${nodeName(full.node)} has only ${size(full.disk_available_bytes)} of free disk. Make room on it.`),
-    cut && finding("warning", `${nodeName(cut.node)} cannot reach ${nodeNames(cut.unheard)}. Check the network between them.`),
   ];
 }
 

@@ -1,6 +1,9 @@
-// The state of the whole cluster in one sentence, and the names of its nodes.
+// The verdict on the cluster, which its nodes give, and the names of these nodes.
 
 const SEVERITIES = ["good", "warning", "bad"];
+// If a request has waited so long, the page asks whether the node still runs, and allows it so long to answer.
+const DOUBT_MS = 1000;
+const SILENCE_MS = 2500;
 const NODE_NAMES = new Map();
 // A cluster of a single protocol has no routes below `cloud`. The page learns that from its first request.
 let isCloud = true;
@@ -35,35 +38,25 @@ async function surveyCluster() {
   learnNames(cluster.nodes);
   // Only the cloud knows the name of a node that this one has never heard.
   if (isCloud && cluster.nodes.some(({ node }) => !NODE_NAMES.has(node))) learnNames((await get("cloud")).nodes);
-  return told || judgeNodes(cluster.nodes, await get("status"));
+  return told || get("verdict");
 }
 
-// The finding about a cluster whose nodes do not give one.
-function judgeNodes(nodes, status) {
-  const down = nodes.filter((node) => !node.up).map((node) => node.node);
-  // A hung disk is the cause if other nodes are not ready either.
-  const unready = nodes.find((node) => node.up && node.disk_hangs) ?? nodes.find((node) => node.up && node.unready != null);
-  const stalled = nodes.find((node) => node.up && node.stalls?.length);
-  const silent = `${nodeNames(down)} ${down.length === 1 ? "does" : "do"} not answer`;
-  const advice = `Start ${down.length === 1 ? "it" : "them"} again.`;
-  // How many more voters can fail, in each log that has lost one.
-  const margins = (status.services ?? [status]).map(({ facts }) => votersIn(facts)).flatMap((voters) => {
-    const lost = voters.filter((voter) => down.includes(voter)).length;
-    return lost ? [Math.ceil(voters.length / 2) - 1 - lost] : [];
-  });
-  const margin = Math.min(...margins);
-  if (margin < 0) return finding("bad", `${silent}, so the cluster has no majority and has stopped. ${advice}`);
-  if (margin === 0) return finding("warning", `${silent}, so the next failure stops the cluster. ${advice}`);
-  if (unready) {
-    const level = nodes.some((node) => node.up && node.unready == null) ? "warning" : "bad";
-    const reason = withNodeNames(unready.unready || "it gives no reason");
-    return finding(level, `${nodeName(unready.node)} is not ready: ${reason}. ${down.length ? `${silent}. ${advice}` : "See its events."}`);
-  }
-  if (stalled) {
-    const [{ peer, cause }] = stalled.stalls;
-    return finding("bad", `Replication from ${nodeName(stalled.node)}${peer == null ? "" : ` to ${nodeName(peer)}`} has stalled: ${cause}.`);
-  }
-  if (down.length) return finding("warning", `${silent}. ${advice}`);
-  if (nodes.some(isDiskLow)) return worstOf(nodeFindings(nodes));
-  return finding("good", nodes.length === 1 ? "The node is ready." : `All ${nodes.length} nodes are ready.`);
+const silentNode = () =>
+  finding("bad", `${session?.node ?? "The node"} does not answer, so this page is out of date. Start it again, or open the page of another node.`);
+
+// A frozen node keeps its connections open, so a request to it ends only with its long timeout. Meanwhile, this asks what a
+// running node answers at once, and calls `onSilence` if that fails. It returns the function that ends the watch.
+function watchForSilence(onSilence) {
+  let timer, isEnded = false;
+  const ask = async () => {
+    const isAlive = await fetch("healthz", { signal: AbortSignal.timeout(SILENCE_MS) }).then(() => true, () => false);
+    if (isEnded) return;
+    if (isAlive) timer = setTimeout(ask, DOUBT_MS);
+    else onSilence();
+  };
+  timer = setTimeout(ask, DOUBT_MS);
+  return () => {
+    isEnded = true;
+    clearTimeout(timer);
+  };
 }

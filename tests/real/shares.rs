@@ -62,6 +62,23 @@ fn a_share_is_for_one_user_and_one_content_until_its_end() {
             && refuses(&shop, &second, "no such share")
             && refuses(&shop, &first, "replaced")
     );
+    let states = || {
+        let listing = admin.done("shares");
+        let mut states: Vec<_> =
+            listing.lines().skip(1).filter_map(|line| line.split_whitespace().last()).collect();
+        states.sort_unstable();
+        states.join(" ")
+    };
+    assert_eq!(states(), "expired file_replaced");
+    owner.done("files mv picture stored");
+    for with in ["shop", "other"] {
+        owner.done(&format!("share stored --with {with}"));
+    }
+    assert_eq!(states(), "expired file_missing live live");
+    shop.done(&format!("view {}", owner.done("share stored --with shop")));
+    admin.done("user remove other");
+    assert_eq!(states(), "expired file_missing live used_up viewer_removed");
     admin.done("user remove owner");
+    assert_eq!(states(), "expired file_missing owner_lost_grant owner_lost_grant used_up");
     assert!(refuses(&shop, &first, "lost the grant"));
 }

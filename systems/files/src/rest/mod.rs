@@ -5,9 +5,11 @@
 mod admin;
 mod conditions;
 mod download;
+mod folders;
 mod health;
 mod names;
 mod routes;
+mod share_states;
 mod shares;
 mod upload;
 

@@ -4,19 +4,37 @@ use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, RawQuery, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::IntoResponse;
-use seedbed_contract::users::Level;
+use seedbed_contract::users::{Level, Names};
 use seedbed_core_files::{
-    Answer, Command, Condition, Entry, FileError, Metadata, ObjectEntry, ObjectError, Query, Reply,
-    check_name,
+    Answer, Command, Condition, Entry, File, FileError, Listing, Metadata, ObjectEntry, ObjectError, Query,
+    Reply, check_name,
 };
 use seedbed_runtime::http::conditions::Conditions;
 use seedbed_runtime::http::{Caller, Problem, rest};
 use serde_json::{Value, json};
 
 use super::conditions::write_if;
+use super::folders::check_place;
 use super::{Answered, Api, ask, download, problem, refusal};
 use crate::content::crypto::Envelope;
 use crate::content::time;
+
+/// The maximum number of questions that one request asks the catalogue at a time.
+pub(super) const LOOKUPS_AT_ONCE: usize = 8;
+
+/// The first files whose names begin with `prefix`, without their content.
+pub(super) async fn first_files(api: &Api, prefix: &str, limit: u32) -> Result<Vec<(String, File)>, Problem> {
+    match ask(api, Query::List { prefix: prefix.into(), from: String::new(), limit, folders: false }).await? {
+        Answer::Listing(page) => Ok(page.files),
+        _ => Err(Problem::unexpected_reply()),
+    }
+}
+
+/// The file of this name, without its content.
+pub(super) async fn stored(api: &Api, name: &str) -> Result<Option<File>, Problem> {
+    // A name comes before all longer ones that begin with it.
+    Ok(first_files(api, name, 1).await?.pop().filter(|(first, _)| first == name).map(|(_, file)| file))
+}
 
 pub(super) fn described(api: &Api, name: &str, version: u64, metadata: &Metadata) -> Value {
     let modified = humantime::format_rfc3339_seconds(time(metadata.modified)).to_string();
@@ -27,22 +45,36 @@ pub(super) fn described(api: &Api, name: &str, version: u64, metadata: &Metadata
     json!({ "name": name, "size": metadata.size, "version": version, "modified": modified, "blake3": checksum })
 }
 
-pub(super) async fn list(State(api): State<Api>, RawQuery(query): RawQuery) -> Answered {
+pub(super) async fn list(State(api): State<Api>, caller: Caller, RawQuery(query): RawQuery) -> Answered {
     rest::pairs(query.as_deref(), &["prefix", "from", "limit", "folders"])?;
     let value = |name, default: &str| {
         rest::value(query.as_deref(), name).map_or_else(|| default.to_owned(), String::from)
     };
     let (limit, folders) =
         (rest::limit(&value("limit", "1000"))?, rest::flag("folders", &value("folders", "false"))?);
-    let Answer::Listing(page) =
-        ask(&api, Query::List { prefix: value("prefix", ""), from: value("from", ""), limit, folders })
-            .await?
+    let prefix = value("prefix", "");
+    let Answer::Listing(mut page) =
+        ask(&api, Query::List { prefix: prefix.clone(), from: value("from", ""), limit, folders }).await?
     else {
         return Err(Problem::unexpected_reply());
     };
+    if !caller.may_all(Level::Read, &prefix) {
+        keep_below(&prefix, &mut page);
+    }
     let files: Value =
         page.files.iter().map(|(name, file)| described(&api, name, file.version, &file.metadata)).collect();
     Ok(rest::json(&json!({ "files": files, "folders": page.folders, "next": page.next })))
+}
+
+/// Narrows a page of the names that begin with `name`, for a caller whose grant covers only that name and its folder.
+fn keep_below(name: &str, page: &mut Listing) {
+    let shown = Names::Exact(name.into());
+    page.files.retain(|(file, _)| shown.contains(file));
+    page.folders.retain(|folder| shown.contains_all(folder));
+    // The start of the next page is a name, too. Names such as `team-b` sort between `team` and `team/`, and `teamwork` after both.
+    if let Some(hidden) = page.next.take_if(|next| !shown.contains(next)) {
+        page.next = Some(format!("{name}/")).filter(|folder| hidden < *folder);
+    }
 }
 
 pub(super) async fn change(api: &Api, entry: impl Into<Command>) -> Answered {
@@ -75,6 +107,11 @@ async fn move_marker(api: &Api, name: &str, to: &str, condition: Condition) -> A
     if marker.metadata.size > 0 {
         return Err(problem(FileError::Name));
     }
+    // For a marker, 409 tells the client that it may drop it. This one must stay.
+    check_place(api, to, None).await.map_err(|problem| match problem.status {
+        StatusCode::CONFLICT => Problem::bad_request(problem.detail),
+        _ => problem,
+    })?;
     let put = ObjectEntry::Put {
         name: to.into(),
         condition,
@@ -111,6 +148,8 @@ pub(super) async fn rename(
     if name.ends_with('/') && to.ends_with('/') && name != to {
         return write_if(&api, &to, &conditions, |condition| move_marker(&api, &name, &to, condition)).await;
     }
+    check_name(&to).map_err(problem)?;
+    check_place(&api, &to, Some(&name)).await?;
     let rename =
         |condition| change_once(&api, Entry::Move(name.clone(), to.to_string(), condition), &headers);
     write_if(&api, &to, &conditions, rename).await

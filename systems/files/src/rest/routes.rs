@@ -35,7 +35,11 @@ const WRITTEN: &[Answer] = &[
     (200, "The file is replaced.", Body::Json("File")),
     (201, "The file is new.", Body::Json("File")),
     (202, "The upload continues at `offset`.", Body::Json("FileUpload")),
-    (409, "The upload is at another offset, or must begin again.", Body::Problem),
+    (
+        409,
+        "The name is that of a folder or below a file, or the upload is at another offset or must begin again.",
+        Body::Problem,
+    ),
     UNKNOWN,
     UNMET,
     FULL,
@@ -94,7 +98,7 @@ pub(super) const ROUTES: &[Route<Api>] = &[
             &[(200, "A page.", Body::Json("Files")), NODE_DOWN, NO_REPLY],
         )
         .with(&[PREFIX, FROM, LIMIT, FOLDERS])
-        .within(Scope::Query("prefix")),
+        .within(Scope::Listing("prefix")),
         handler: || get(names::list),
     },
     Route {
@@ -122,7 +126,7 @@ pub(super) const ROUTES: &[Route<Api>] = &[
             "post",
             "/api/v1/storage/uploads/{*name}",
             "Begins a resumable upload, or finds the one with this name and content.",
-            &[(200, "The upload.", Body::Json("FileUpload")), UNMET, FULL, NODE_DOWN, NO_REPLY],
+            &[(200, "The upload.", Body::Json("FileUpload")), (409, "The name is that of a folder, or below a file.", Body::Problem), UNMET, FULL, NODE_DOWN, NO_REPLY],
         )
         .with(&[NAME, SIZE, HASH, IF, UNLESS, UNMODIFIED])
         .within(NAMED),
@@ -137,7 +141,7 @@ pub(super) const ROUTES: &[Route<Api>] = &[
                 (204, "The change is made.", Body::Nothing),
                 (
                     409,
-                    "It is a folder marker of S3, and its new folder is not within a bucket.",
+                    "The new name is that of a folder or below a file, or a folder marker of S3 would leave all buckets.",
                     Body::Problem,
                 ),
                 UNKNOWN,
@@ -250,7 +254,7 @@ pub(super) const ROUTES: &[Route<Api>] = &[
         operation: Operation::read(
             "/api/v1/shares",
             "Lists the shares from and for the user; for administrators, all.",
-            &[(200, "`shares` and `next`.", Body::AnyJson), NODE_DOWN, NO_REPLY],
+            &[(200, "`shares`, each with its `state`, and `next`.", Body::AnyJson), NODE_DOWN, NO_REPLY],
         )
         .with(&[FROM])
         .within(Scope::Handler),

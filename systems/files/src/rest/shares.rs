@@ -14,6 +14,7 @@ use seedbed_runtime::http::{Caller, Problem, rest};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::share_states::{Circumstances, ShareState, find_user, has_owner_lost_grant};
 use super::{Answered, Api, CHECKSUM, ask, download, header, names, unix_seconds};
 use crate::content::crypto::random;
 use crate::content::permission::while_permitted;
@@ -28,7 +29,7 @@ type Named = Result<Path<String>, PathRejection>;
 /// A share with its id and the views that are left.
 type Found = (u64, std::sync::Arc<Share>, u32);
 
-fn described((id, share, left): &Found) -> Value {
+fn described((id, share, left): &Found, state: ShareState) -> Value {
     json!({
         "id": format!("{id:016x}"),
         "file": share.file,
@@ -36,6 +37,7 @@ fn described((id, share, left): &Found) -> Value {
         "with": if let Viewer::User((_, name)) = &share.viewer { Some(name) } else { None },
         "views": share.views,
         "views_left": left,
+        "state": state,
         "until": humantime::format_rfc3339_seconds(crate::content::time(share.until)).to_string(),
     })
 }
@@ -95,7 +97,7 @@ pub(super) async fn add(State(api): State<Api>, name: Named, caller: Caller, req
         .into(),
         views,
     );
-    let mut told = described(&found);
+    let mut told = described(&found, ShareState::Live);
     told["link"] = format!("/#share={fragment}").into();
     ask(&api, Entry::Share(id, found.1)).await?;
     Ok((StatusCode::CREATED, rest::json(&told)).into_response())
@@ -107,8 +109,13 @@ pub(super) async fn list(State(api): State<Api>, caller: Caller, RawQuery(query)
     let Answer::Shares(shares, next) = ask(&api, Query::Shares([from, u64::MAX], user)).await? else {
         return Err(Problem::unexpected_reply());
     };
+    let terms: Vec<&Share> = shares.iter().map(|(_, share, _)| &**share).collect();
+    let circumstances = Circumstances::of(&api, &terms).await?;
+    let now = agreed_seconds(&api).unwrap_or_else(unix_seconds);
+    let tell =
+        |found @ (_, share, left): &Found| described(found, circumstances.state(&api, share, *left, now));
     Ok(rest::json(
-        &json!({ "shares": shares.iter().map(described).collect::<Value>(), "next": next.map(|id| format!("{id:016x}")) }),
+        &json!({ "shares": shares.iter().map(tell).collect::<Value>(), "next": next.map(|id| format!("{id:016x}")) }),
     ))
 }
 
@@ -148,21 +155,12 @@ pub(super) async fn view_by_secret(State(api): State<Api>, method: Method, heade
     view(api, found, &method, &headers).await
 }
 
-/// A share gives no more than its owner still has.
 async fn check_owner(api: &Api, share: &Share) -> Result<(), Problem> {
-    let (Some((number, name)), service) = (&share.owner, api.service_of(super::routes::SHARE)) else {
-        return Ok(());
-    };
-    match api.find_user(name).await {
-        Ok(user)
-            if user.number == *number
-                && user.grants.iter().any(|grant| grant.allows(service, Level::Write, &share.file)) =>
-        {
-            Ok(())
-        }
-        Err(problem) if problem.status.is_server_error() => Err(problem),
-        _ => Err(Problem::new(StatusCode::GONE, "the owner of the share has lost the grant for its file")),
+    let Some((_, name)) = &share.owner else { return Ok(()) };
+    if has_owner_lost_grant(api, share, find_user(api, name).await?.as_ref()) {
+        return Err(Problem::new(StatusCode::GONE, "the owner of the share has lost the grant for its file"));
     }
+    Ok(())
 }
 
 async fn view(api: Api, found: Option<Found>, method: &Method, headers: &HeaderMap) -> Answered {

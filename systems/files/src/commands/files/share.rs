@@ -130,7 +130,7 @@ impl Shares {
                 .filter_map(|share| share.get_mut(field).filter(|name| name.is_null()))
                 .for_each(|name| *name = nobody.into());
         }
-        print(&listed(&all.into(), &["id", "owner", "with", "views", "views_left", "until", "file"]))
+        print(&listed(&all.into(), &["id", "owner", "with", "views", "views_left", "until", "file", "state"]))
             .map(|()| Verdict::Holds)
     }
 }

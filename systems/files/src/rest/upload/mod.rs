@@ -28,6 +28,7 @@ use serde_json::json;
 use self::body::{Block, Blocks};
 use self::resuming::Resumption;
 use super::conditions::{self, write_if};
+use super::folders::check_place;
 use super::{Answered, Api, CHECKSUM, ask, compute, header, unix_seconds};
 use crate::content::crypto::{Envelope, Key};
 use crate::content::cutting::{CuttingAppender, Destination, PieceSealer, is_one_piece};
@@ -137,6 +138,7 @@ impl NewFile {
 
     async fn begin(&self, size: u64, tag: Option<[u8; 16]>) -> Result<(u64, Box<Upload>), Problem> {
         admit(&self.api).await?;
+        check_place(&self.api, &self.name, None).await?;
         let metadata = self.metadata(self.key, size, self.expected.unwrap_or([0; 32].into()))?;
         let begin = |condition| {
             self.change(
@@ -262,6 +264,8 @@ impl NewFile {
     }
 
     async fn commit(&self, command: Command, metadata: &Metadata) -> Answered {
+        // A long upload was checked at its start, but a folder may have appeared since.
+        check_place(&self.api, &self.name, None).await?;
         let Answer::Written(version, is_new) = self.change(command).await? else {
             return Err(Problem::unexpected_reply());
         };

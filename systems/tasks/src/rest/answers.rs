@@ -12,8 +12,23 @@ use serde_json::{Value, json};
 
 use crate::programs::log_path;
 
-/// A task without its answer, as lists have it.
-pub(super) fn task(status: &TaskStatus) -> Value {
+/// The maximum number of bytes of an answer that a list has.
+const ANSWER_START_BYTES: usize = 256;
+
+/// A task as lists have it: with the length of its answer, and with the start if the answer is text.
+pub(super) fn task_in_list(status: &TaskStatus) -> Value {
+    let mut told = task(status);
+    if let Some(answer) = &status.answer {
+        told["answer_bytes"] = answer.len().into();
+        if let Ok(text) = std::str::from_utf8(answer) {
+            told["answer_start"] = text[..text.floor_char_boundary(ANSWER_START_BYTES)].into();
+        }
+    }
+    told
+}
+
+/// A task without its answer.
+fn task(status: &TaskStatus) -> Value {
     let mut told = json!({
         "task": status.task.0,
         "name": status.name,
@@ -65,6 +80,9 @@ pub(super) fn add_details(told: &mut Value, stage: TaskStage, details: TaskDetai
         told["values"] = json!(program.values);
     } else {
         told["service"] = details.call.service.name().into();
+        if let Some(id) = details.call.module {
+            told["module"] = module(id).into();
+        }
     }
     if stage == TaskStage::Running && !details.workers.is_empty() {
         told["workers"] = details.workers.iter().map(|worker| worker.0).collect();
@@ -166,6 +184,17 @@ mod tests {
             answer: answer.map(Into::into),
             history: TaskHistory::default(),
         }
+    }
+
+    #[test]
+    fn a_list_has_the_start_of_an_answer_in_whole_characters() {
+        let told = |answer: Vec<u8>| {
+            task_in_list(&TaskStatus { answer: Some(answer.into()), ..status(TaskStage::Running, None) })
+        };
+        let long = told("€".repeat(100).into());
+        assert_eq!((&long["answer_start"], &long["answer_bytes"]), (&"€".repeat(85).into(), &300.into()));
+        let bytes = told(vec![0xff]);
+        assert_eq!((&bytes["answer_start"], &bytes["answer_bytes"]), (&Value::Null, &1.into()));
     }
 
     #[test]

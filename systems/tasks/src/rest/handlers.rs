@@ -7,7 +7,7 @@ use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
 use axum::http::{StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
-use seedbed_contract::users::{Grant, Level};
+use seedbed_contract::users::{Grant, Level, Names};
 use seedbed_core_tasks::__private::{
     ProgramCall, VALUE_FORM, accepts_programs, is_value, knows_tag, supports_reruns, task_record, values_tag,
 };
@@ -91,9 +91,11 @@ fn visible(caller: &Caller, status: TaskStatus) -> Result<TaskStatus, Problem> {
 pub(super) fn require_programs(caller: &Caller, service: &str, tasks: &[Spec]) -> Result<(), Problem> {
     let Some(user) = caller.user() else { return Ok(()) };
     for program in tasks.iter().filter_map(|task| ProgramCall::of(&task.call)) {
-        let needed = Grant { service: service.into(), level: Level::Write, prefix: program.tag() };
+        let needed =
+            Grant { service: service.into(), level: Level::Write, names: Names::Exact(program.tag()) };
         let covers = |grant: &Grant| {
-            grant.prefix == needed.prefix && grant.allows(service, needed.level, &needed.prefix)
+            grant.names.stem() == needed.names.stem()
+                && grant.allows(service, needed.level, needed.names.stem())
         };
         if !user.grants.iter().any(covers) {
             let detail = format!("the user {} lacks the grant `{needed}`", user.name);
@@ -237,7 +239,7 @@ async fn find(api: &ApiState<Cluster>, task: TaskId) -> Result<TaskStatus, Probl
 async fn page(api: &ApiState<Cluster>, status: StatusCode, command: Command) -> Answer {
     match api.ask(command).await? {
         Reply::Tasks { tasks, next } => {
-            let tasks = details::tasks(api, tasks, answers::task).await?;
+            let tasks = details::tasks(api, tasks, answers::task_in_list).await?;
             Ok((status, rest::json(&json!({ "tasks": tasks, "next": next.map(|next| next.0) })))
                 .into_response())
         }

@@ -8,17 +8,20 @@ import http.client
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
-from playwright.sync_api import expect
+from playwright.sync_api import expect, sync_playwright
 
 MARKUP = "<img src=x onerror=alert(1)>"
 WIDE, NARROW = 1300, 390
 WRITERS = 16
+TIMEOUT_S = 30
 
 
 class Cluster:
@@ -82,6 +85,15 @@ def running(program, name, *settings):
             cluster("down", "--dir", folder)
 
 
+@contextlib.contextmanager
+def browsing():
+    """A page in headless Chromium."""
+    expect.set_options(timeout=TIMEOUT_S * 1000)
+    chromium = shutil.which("chromium") or sys.exit("`chromium` is not installed")
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=chromium).new_context().new_page()
+
+
 class Console:
     """The page, with the steps that a user takes on it."""
 
@@ -90,6 +102,31 @@ class Console:
         self.main, self.dialog = page.locator("main"), page.get_by_role("dialog")
         self.sentence, self.outcome = page.locator("#sentence"), page.locator("#outcome")
         self.first_cells = self.main.locator("table").first.locator("td:first-child")
+
+    @contextlib.contextmanager
+    def in_new_tab(self, url):
+        """Another tab has no key."""
+        with self.page.context.new_page() as page:
+            page.set_viewport_size(self.page.viewport_size)
+            page.goto(url)
+            yield Console(page, self.pictures)
+
+    @contextlib.contextmanager
+    def holding(self, part):
+        """Leaves the requests unanswered whose URL has this part. Gives the list of their routes."""
+        held = []
+        pattern = re.compile(re.escape(part))
+        self.page.route(pattern, lambda route: held.append(route))
+        yield held
+        self.page.unroute(pattern)
+
+    def go(self, **place):
+        """Loads the page anew at an address, so that nothing of the view before is left."""
+        self.page.evaluate("hash => history.replaceState(null, '', hash)", f"#{urlencode(place)}")
+        self.page.reload()
+
+    def row(self, first_cell):
+        return self.main.locator("tbody tr").filter(has=self.page.get_by_text(first_cell, exact=True))
 
     def sign_in(self, key):
         expect(self.page.get_by_label("Your key")).to_be_focused()

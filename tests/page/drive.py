@@ -3,16 +3,18 @@
 import json
 import os
 import re
-import shutil
 import sys
 
+import access
 import file_actions
+import file_safety
+import health
 import searches
-from console import MARKUP, NARROW, WIDE, Console, running
-from playwright.sync_api import expect, sync_playwright
+import stored_values
+from console import MARKUP, NARROW, TIMEOUT_S, WIDE, Console, browsing, running
+from playwright.sync_api import expect
 
 LONG_NUMBER = 9007199254740993
-TIMEOUT_S = 30
 # The page can show missing copies only until repair replaces them.
 REPAIR_AFTER_S = 20
 SETTINGS = ["service.tasks.params.patience=2s", "service.cache.origin=files:site", "service.cache.listen=127.0.0.1:0",
@@ -45,8 +47,7 @@ def all_views_fit_and_keep_text_as_text(console):
         for view, text in VIEWS.items():
             console.show(view)
             expect(console.main).to_contain_text(text)
-            # The sentence of one view tells of that view's own trouble.
-            console.expect_sentence(*(["warning", "Task 1 has failed"] if view == "Tasks" else ["good"]))
+            console.expect_sentence("warning", "Task 1 has failed")
             expect(page.locator("img")).to_have_count(0)
             expect(console.main).not_to_contain_text(re.compile(r"undefined|NaN|\[object"))
             assert page.evaluate("document.documentElement.scrollWidth") <= width, view
@@ -100,14 +101,16 @@ def a_user_sees_what_is_granted(console, cloud):
 def a_stopped_cloud_is_red(console, cloud):
     console.sign_in(cloud.token)
     console.show("Keys and values")
+    non_voter = health.apis(cloud)["n3"]
     cloud.kill("n1")
     console.expect_sentence("bad", "n1")
+    health.a_node_without_a_vote_is_not_ready(non_voter)
     console.photograph("no-majority")
     cloud.kill("n0")
     console.expect_sentence("bad", "this page is out of date")
 
 
-def a_cluster_of_one_protocol_is_judged_by_the_page(console, cluster):
+def a_cluster_of_one_protocol_has_a_verdict(console, cluster):
     console.page.goto(cluster.api)
     console.expect_sentence("good", "All 3 nodes are ready")
     expect(console.page.locator("nav a")).to_have_text(["Nodes", "Keys and values", "Traffic", "Events"])
@@ -123,7 +126,7 @@ def a_cluster_of_one_protocol_is_judged_by_the_page(console, cluster):
 def drive(page, program, pictures=None):
     console, urls, errors = Console(page, pictures), [], []
     page.on("request", lambda request: urls.append(request.url))
-    page.on("pageerror", lambda error: errors.append(error))
+    page.context.on("weberror", lambda error: errors.append(error.error))
     # The page has dialogs of its own, so one of the browser's comes from uploaded markup.
     page.on("dialog", lambda dialog: errors.append(dialog))
     with running(program, "cloud", *SETTINGS) as cloud:
@@ -131,23 +134,27 @@ def drive(page, program, pictures=None):
         page.goto(cloud.api)
         console.sign_in(cloud.token)
         all_views_fit_and_keep_text_as_text(console)
+        health.the_commands_of_a_cloud_share_its_verdict(console, cloud, "warning", "Task 1 has failed")
         updates_keep_the_focus(console, cloud)
         file_actions.drive(console, cloud)
         searches.drive(console, cloud)
+        for test in [*file_safety.TESTS, *stored_values.TESTS, *access.TESTS]:
+            test(console, cloud)
+        console.go()
         a_dead_voter_shows_and_its_copies_are_replaced(console, cloud)
         a_user_sees_what_is_granted(console, cloud)
         a_stopped_cloud_is_red(console, cloud)
     assert urls and all(url.startswith((cloud.api, "blob:")) and cloud.token not in url and "-secret-" not in url for url in urls)
-    with running(program, "kv") as cluster:
-        a_cluster_of_one_protocol_is_judged_by_the_page(console, cluster)
+    with running(program, "kv", "private_reads=false") as cluster:
+        access.the_form_of_an_open_cluster_is_optional(console, cluster)
+        a_cluster_of_one_protocol_has_a_verdict(console, cluster)
+    health.drive(console, program)
     assert not errors and not page.context.cookies(), errors
 
 
 def main():
-    expect.set_options(timeout=TIMEOUT_S * 1000)
-    chromium = shutil.which("chromium") or sys.exit("`chromium` is not installed")
-    with sync_playwright() as playwright:
-        drive(playwright.chromium.launch(executable_path=chromium).new_page(), *sys.argv[1:3])
+    with browsing() as page:
+        drive(page, *sys.argv[1:3])
     print("the page works")
 
 

@@ -26,7 +26,7 @@ def a_new_folder_takes_uploads(console, cloud):
     expect(console.main.get_by_label("Path")).to_contain_text("All files / trip")
     upload(console, "a.txt", b"the first")
     expect(console.outcome).to_contain_text("Uploaded “a.txt”")
-    for verb, outcome, content in [("Cancel", "Uploaded 0 of 1", "the first"), ("Replace", "Uploaded “a.txt”", "the second")]:
+    for verb, outcome, content in [("Cancel", "Uploaded nothing", "the first"), ("Replace", "Uploaded “a.txt”", "the second")]:
         upload(console, "a.txt", b"the second")
         console.answer(verb)
         expect(console.outcome).to_contain_text(outcome)

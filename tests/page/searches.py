@@ -2,7 +2,6 @@
 
 import json
 
-from console import MARKUP
 from playwright.sync_api import expect
 
 # This is more than two pages of the APIs.
@@ -23,6 +22,33 @@ def keys_are_found(console, cloud):
     expect(console.main).to_contain_text("1 to 50 of 2,000")
     console.follow("Next page")
     expect(console.first_cells.first).to_have_text("many/0050")
+
+
+def looking_further_outlasts_a_repeated_search(console, _):
+    console.go(view="Keys and values", search="value")
+    expect(console.main).to_contain_text("The search has paused after 1,000 keys")
+    # The page repeats a search every second. The click comes while that waits for its answer.
+    with console.holding("kv?prefix=value") as held:
+        console.page.wait_for_event("request", lambda request: "kv?prefix=value" in request.url)
+        console.press("Look further")
+        expect(console.main).to_contain_text("1 to 50 of 2,000")
+        with console.page.expect_response(lambda response: "kv?prefix=&" in response.url):
+            held[0].continue_()
+    # One round more has begun, so the one before has drawn its view.
+    for _ in range(2):
+        console.page.wait_for_event("request", lambda request: "whoami" in request.url)
+    assert "1 to 50 of 2,000" in console.main.inner_text()
+
+
+def lists_have_their_totals(console, _):
+    for place, total in [
+        ({"view": "Keys and values", "prefix": "many/"}, "50 of 2,100 keys"),
+        ({"view": "Documents", "collection": "people", "search": "/age>=100"}, "50 of 2,000 documents"),
+        ({"view": "Files", "prefix": "far/below/"}, "1 file with 4\u00a0B"),
+        ({"view": "Users"}, "1 user."),
+    ]:
+        console.go(**place)
+        expect(console.main).to_contain_text(total)
 
 
 def documents_are_found_and_sorted(console, cloud):
@@ -49,7 +75,7 @@ def the_rest_is_found(console, cloud):
     cloud("user", "remove", "passer-by")
     for view, text, found in [
         ("Files", "needle", "far/below/Needle.txt"),
-        ("Tasks", "onerror", f"Task 0: {MARKUP}"),
+        ("Tasks", "onerror", "Task 0"),
         ("Users", "shop/", "shop"),
     ]:
         console.show(view)
@@ -69,3 +95,5 @@ def drive(console, cloud):
     keys_are_found(console, cloud)
     documents_are_found_and_sorted(console, cloud)
     the_rest_is_found(console, cloud)
+    looking_further_outlasts_a_repeated_search(console, cloud)
+    lists_have_their_totals(console, cloud)

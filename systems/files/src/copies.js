@@ -4,7 +4,7 @@ const COPIES_STATES = { healthy: "complete", migrating: "complete, and moving", 
   unwritable: "complete, but no writes" };
 const STORAGE_STATES = { up: "ready", silent: "does not answer", down: "does not answer", checking: "checks its disk", out: "given up" };
 
-function copiesSection(health) {
+function copiesSection(health, isOperator) {
   const wanted = health.chunks_by_copies.length - 1;
   const parts = sumOf(health.chunks_by_copies, (chunks) => chunks);
   const lacking = health.chunks_by_copies.slice(0, wanted).map((chunks, good) =>
@@ -12,7 +12,7 @@ function copiesSection(health) {
   const bar = { "aria-label": "Repair", value: String(health.copied_bytes), max: health.copied_bytes + health.missing_bytes };
   const style = { healthy: "good", migrating: "good", unavailable: "bad", unwritable: "bad" }[health.state] ?? "wait";
   return [
-    copiesFinding(health, wanted),
+    copiesFinding(health, wanted, isOperator),
     heading("Storage"),
     figures({
       files: count(health.files),
@@ -35,13 +35,15 @@ function copiesSection(health) {
   ];
 }
 
-function copiesFinding({ state, undecryptable_files: undecryptable, remaining_s: remainingS, write_problem: writeProblem }, wanted) {
+function copiesFinding(health, wanted, isOperator) {
+  const { state, undecryptable_files: undecryptable, remaining_s: remainingS, write_problem: writeProblem } = health;
   const listing = "`seedbed files health --damaged` lists them.";
-  if (undecryptable) return finding("bad", `No cluster key opens ${counted(undecryptable, "file")}. Put the old key back; ${listing}`);
-  if (state === "unavailable") return finding("bad", `Some files cannot be read. Start the nodes that are down; ${listing}`);
+  const trouble = (level, text, advice) => finding(level, withAdvice(text, isOperator, advice));
+  if (undecryptable) return trouble("bad", `No cluster key opens ${counted(undecryptable, "file")}.`, `Put the old key back; ${listing}`);
+  if (state === "unavailable") return trouble("bad", "Some files cannot be read.", `Start the nodes that are down; ${listing}`);
   if (writeProblem) return finding("bad", `Files cannot be written, because ${writeProblem}.`);
   if (state !== "degraded") return null;
   const repair = remainingS == null ? "Repair needs more nodes or room: start or add a node, or free some disk."
     : `Repair needs about ${count(remainingS)} s more: keep all nodes running.`;
-  return finding("warning", `Some files have fewer than ${wanted} copies. ${repair}`);
+  return trouble("warning", `Some files have fewer than ${wanted} copies.`, repair);
 }

@@ -28,7 +28,9 @@ pub mod __private {
 /// The script that adds this system's views to the page of a cloud.
 pub const VIEWS: &str = concat!(
     include_str!("page.js"),
+    include_str!("batches.js"),
     include_str!("changes.js"),
+    include_str!("uploads.js"),
     include_str!("copies.js"),
     include_str!("preview.js"),
     include_str!("shares.js"),

@@ -47,7 +47,7 @@ function previewElements({ pictureUrl, text, isCut }, name) {
 async function previewFile(file) {
   const body = element("div", {}, note("Loading…"));
   const close = actionButton("Close", "closeDialog", null, { autofocus: true });
-  showDialog(file.name, body, actionRow(close, actionButton("Download", "downloadFile", file, { class: "primary" })));
+  await showDialog(spelled(file.name), body, actionRow(close, actionButton("Download", "downloadFile", file, { class: "primary" })));
   const read = async (bytes) => {
     const answer = await answerTo(fileRoute("files", file.name), {}, { headers: { Range: `bytes=0-${bytes - 1}` }, signal: null });
     return answer.blob();

@@ -6,16 +6,24 @@ const SHARE_VIEWS_MAX = 1000;
 const DAY_S = 86400;
 const SHARE_LIFETIMES_S = { "1 hour": 3600, "1 day": DAY_S, "1 week": 7 * DAY_S, "30 days": 30 * DAY_S, "1 year": 365 * DAY_S };
 const SHARE_LIFETIME_DEFAULT = "1 week";
+// Why a share cannot be viewed, by its state.
+const SHARE_ENDS = {
+  expired: "its time is over",
+  used_up: "no views are left",
+  file_missing: "the file was deleted or renamed",
+  file_replaced: "the file was replaced",
+  owner_lost_grant: "its owner has lost the grant",
+  viewer_removed: "its user was removed",
+};
 
 const isSecret = (share) => share?.includes("-");
-const hasEnded = (share) => !share.views_left || new Date(share.until) < Date.now();
 // The share of this tab: the id of its view, and the content once that has come.
 let viewing = {};
 
 async function shareFile({ name }) {
   const lifetimes = Object.keys(SHARE_LIFETIMES_S).map((text) => element("option", { selected: text === SHARE_LIFETIME_DEFAULT }, text));
   const share = await askUser({
-    title: `Share “${name}”`, verb: "Share",
+    title: `Share ${quoted(name)}`, verb: "Share",
     content: [
       serviceOf("access") && inputField("For the user", { name: "user", placeholder: "anybody who has the link" }),
       inputField("Number of views", { name: "views", type: "number", value: 1, min: 1, max: SHARE_VIEWS_MAX, required: true }),
@@ -28,18 +36,18 @@ async function shareFile({ name }) {
       return parse(await request(fileRoute("storage/shares", name), {}, options));
     },
   });
-  if (share) showShareLink(share);
+  if (share) await showShareLink(share);
 }
 
-function showShareLink(share) {
+async function showShareLink(share) {
   const address = new URL(`.${share.link}`, location.href).href;
   const times = share.views === 1 ? "once" : `${count(share.views)} times`;
   const terms = `${share.with ?? "Anybody who has the link"} can view the file ${times} until ${localTime(share.until)}.`;
-  showDialog(`“${share.file}” is shared`,
+  await showDialog(`${quoted(share.file)} is shared`,
     element("p", {}, terms, !share.with && " Copy the link now: it cannot be shown again."),
     inputField("Link", { id: "share-link", value: address, readonly: true, autofocus: true }),
     actionRow(actionButton("Close", "closeDialog"), actionButton("Copy the link", "copyShareLink", null, { id: "copy", class: "primary" })));
-  at("share-link").select();
+  at("share-link")?.select();
 }
 
 async function copyShareLink() {
@@ -56,28 +64,36 @@ async function copyShareLink() {
 
 async function endShare({ id, file }) {
   const isEnded = await askUser({
-    title: `Remove the share of “${file}”?`, verb: "Remove", isDangerous: true,
+    title: `Remove the share of ${quoted(file)}?`, verb: "Remove", isDangerous: true,
     content: [element("p", {}, "Its link stops working permanently. The file stays.")],
     submit: () => answerTo(`shares/${id}`, {}, { method: "DELETE" }),
   });
-  if (isEnded) tellOutcome(`Removed the share of “${file}”.`, "good");
+  if (isEnded) tellOutcome(`Removed the share of ${quoted(file)}.`, "good");
   showChange();
 }
 
 async function sharesView(place, service) {
   if (place.share) return shareView(place.share);
-  const { shares, next } = await get("shares", { from: place.from });
-  const mayRemove = (share) => may(service, "admin") || share.owner === session.user.name;
-  const remove = ({ id, file }) => actionButton("Remove", "endShare", { id, file }, { "aria-label": `Remove the share of ${file}` });
+  const read = async (from) => {
+    const { shares, next } = await get("shares", { from });
+    return { items: shares, next };
+  };
+  const { items: shares, next } = await read(place.from);
+  const mayRemove = (share) => isSignedIn() && (may(service, "admin") || share.owner === session.user.name);
+  // The last view of a share can be continued for a while.
+  const mayView = (share) => share.with && share.with === session.user?.name && ["live", "used_up"].includes(share.state);
+  const remove = ({ id, file }) => actionButton("Remove", "endShare", { id, file }, { "aria-label": `Remove the share of ${spelled(file)}` });
   return [
+    await totalReport(shares.length, isOnlyPage(place, next), "share", ["shares"], read),
     table(shares, {
-      file: (it) => marked("text", it.with && it.with === session.user?.name ? link(it.file, { share: it.id }) : it.file),
+      file: (it) => marked("text", mayView(it) ? link(spelled(it.file), { share: it.id }) : spelled(it.file)),
+      state: (it) => it.state === "live" ? marked("good", "live") : marked("bad", `has ended: ${SHARE_ENDS[it.state]}`),
       from: (it) => it.owner ?? ADMINISTRATOR,
       for: (it) => it.with ?? "anybody with the link",
-      "views left": (it) => `${it.views_left} of ${it.views}`,
-      ends: (it) => hasEnded(it) ? marked("soft", "has ended") : timeCell(it.until),
+      "views left": (it) => ["live", "used_up"].includes(it.state) && `${it.views_left} of ${it.views}`,
+      ends: (it) => ["live", "expired"].includes(it.state) && timeCell(it.until),
       "": (it) => mayRemove(it) && actionRow(remove(it)),
-    }, "No shares. Share a file under Files, or with `seedbed share`."),
+    }, withAdvice("No shares.", mayAnywhere(service, "write"), "Share a file under Files, or with `seedbed share`.")),
     pager(place, next),
     note(KEEPS),
   ];
@@ -106,9 +122,10 @@ async function termsOf({ share, headers }) {
 async function shareView(share) {
   if (viewing.share !== share) forgetShare(share);
   const own = viewing;
-  own.headers ??= await askShare(own, "HEAD").then((answer) => answer.headers, (error) => {
-    throw [400, 404, 410].includes(error.status) ? new Error("This share has ended, or is not for you. Ask its sender for a new one.") : error;
-  });
+  // A share can end while its page is open. Content that has come stays.
+  const answer = own.url ? null : await askShare(own, "HEAD").catch((error) => [400, 404, 410].includes(error.status) ? error : Promise.reject(error));
+  if (answer && !answer.ok && !own.url) return endedShare(answer.status);
+  if (!own.url) own.headers = answer.headers;
   own.terms ??= await termsOf(own);
   const name = decodeURIComponent(own.headers.get("content-disposition").split("''")[1]);
   const left = Number(own.headers.get("x-views-left"));
@@ -117,7 +134,7 @@ async function shareView(share) {
     : actionButton(isBegun ? "Continue the view" : "Use one view", "useView", null, { class: "primary", disabled: !left && !isBegun });
   return [
     shareFinding(own, left, isBegun),
-    heading(name),
+    heading(spelled(name)),
     figures({
       "sent by": own.terms && (own.terms.owner || ADMINISTRATOR),
       ends: localTime(own.terms?.until),
@@ -128,6 +145,13 @@ async function shareView(share) {
     ...(own.preview ? previewElements(own.preview, name) : []),
     note(KEEPS),
   ];
+}
+
+// The answer to HEAD has no words of its own.
+function endedShare(status) {
+  const cause = status === 410 ? "This share has ended: its time is over, its file was deleted, renamed or replaced, or its sender has lost the grant."
+    : "This share was removed, or is not for you.";
+  return [finding("bad", `${cause} Ask its sender for a new one.`), note(cause)];
 }
 
 function shareFinding({ problem, url }, left, isBegun) {

@@ -11,12 +11,13 @@ async function functionsView(_, service) {
   });
   return [
     heading("Functions"),
+    services.length > 0 && note(`${counted(services.length, "function")}.`),
     table(services, {
       name: (it) => it.name,
       code: (it) => it.module?.slice(0, 12) ?? "built in",
       "if its node is lost": (it) => it.repeatable ? "runs again" : "fails",
       limits: ({ limits }) => limits && `${count(limits.time_ms / 1000)} s, ${size(limits.memory)}`,
-    }, "No functions here. Add one with `seedbed function add`."),
+    }, withAdvice("No functions here.", mayAnywhere(service, "admin"), "Add one with `seedbed function add`.")),
     ...(load ? [heading("Calls since each node's start"), load] : []),
   ];
 }

@@ -9,9 +9,33 @@ const STAGE_WORDS = {
 const STAGE_FILTERS = { all: "all", queued: "waiting for a worker", running: "running", validated: "done", failed: "failed", cancelled: "cancelled" };
 // A failed task is worth a warning for so long.
 const FAILURE_RECENT_MS = 600000;
+const TASK_CHARACTERS = 60;
 // Tasks name their users by number. The view reads the names again after this time.
 const USER_NAMES_VALID_MS = 10000;
+const MISDIRECTED = 421;
 let taskUsers = { names: new Map(), validUntil: 0 };
+
+// A worker refuses all questions about tasks, so its view leads to the hubs.
+async function tasksOrHubsView(place, service) {
+  try {
+    return await tasksView(place, service);
+  } catch (error) {
+    if (error.status !== MISDIRECTED) throw error;
+  }
+  const { hubs } = session.services.find(({ name }) => name === service);
+  const members = isCloud && may("cluster", "read") ? (await get("cloud")).nodes : [];
+  const hubLink = ({ node, api }) => {
+    // A cloud publishes the addresses of its nodes. Otherwise, there is only the one on which the hub listens.
+    const address = members.find((member) => member.node === node)?.api
+      ?? (api && `${location.protocol}//${api.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, location.hostname)}`);
+    const isElsewhere = /^https?:/.test(address) && address !== location.origin;
+    return isElsewhere ? element("a", { href: `${address}/#${query(place)}` }, `${nodeName(node)} at ${address}`) : marked("", nodeName(node));
+  };
+  return [
+    element("p", {}, `${session.node} is a worker, and only hubs know the tasks. `, hubs.length ? "Open the page of a hub:" : "No hub answers."),
+    links(...hubs.map(hubLink)),
+  ];
+}
 
 async function tasksView(place, service) {
   const [summary, { workers }] = await Promise.all([get("summary"), get("workers"), learnUserNames()]);
@@ -22,7 +46,6 @@ async function tasksView(place, service) {
   const filter = (text, it, isCurrent) => link(text, { view: place.view, stage: it, search: place.search }, isCurrent);
   const { submitted, open, validated, failed, cancelled } = summary;
   return [
-    workersFinding(summary, workers),
     figures({
       submitted: count(submitted), unfinished: count(open), done: count(validated), failed: count(failed), cancelled: count(cancelled),
       "free cores": `${summary.free_cores} of ${summary.cores}`,
@@ -32,32 +55,56 @@ async function tasksView(place, service) {
       seesAll && filter("latest", null, isLatest),
       ...Object.entries(STAGE_FILTERS).map(([it, text]) => filter(text, it, !isLatest && it === (place.stage ?? "all"))),
     ),
-    ...await (place.search ? searchTasks(place, stage, submitted) : listTasks(place, stage, isLatest ? submitted : null)),
+    ...await (place.search ? searchTasks(place, stage, submitted) : isLatest ? latestTasks(place, service, summary) : listTasks(place, service, stage)),
     heading("Workers"),
     workersTable(workers),
   ];
 }
 
-// Lists a page of tasks. With `end`, it lists the latest ones before that number.
-async function listTasks(place, stage, end) {
-  const isLatest = end != null;
-  const { tasks, next } = await get("tasks", { from: isLatest ? Math.max(0, end - PAGE) : place.from, limit: PAGE, stage });
+async function readTasks(from, limit, stage) {
+  const { tasks, next } = await get("tasks", { from, limit, stage });
+  return { items: tasks, next };
+}
+
+const noTasks = (service) => withAdvice("No tasks here.", mayAnywhere(service, "write"), "Submit one with `seedbed task submit`.");
+
+function failedTaskFinding(tasks) {
   const failure = tasks.findLast((task) => task.stage === "failed" && Date.now() - new Date(task.ended) < FAILURE_RECENT_MS);
+  return failure && finding("warning", `Task ${failure.task} has failed. Read the reason below.`);
+}
+
+// A page of tasks, the oldest first.
+async function listTasks(place, service, stage) {
+  const { items, next } = await readTasks(place.from, PAGE, stage);
+  const total = await totalReport(items.length, isOnlyPage(place, next), "task", ["tasks", stage], (from) => readTasks(from, SCAN_PAGE, stage));
+  return [failedTaskFinding(items), total, tasksTable(items, noTasks(service)), pager(place, next)];
+}
+
+// The tasks before the number `place.before`, or else the latest ones. The newest comes first.
+async function latestTasks(place, service, { submitted, forgotten = 0 }) {
+  const end = Math.min(Number(place.before) || submitted, submitted);
+  const start = Math.max(0, end - PAGE);
+  const [page, oldest] = await Promise.all([readTasks(start, PAGE), readTasks(0, 1)]);
+  // If the hub has forgotten some of these numbers, it fills the page with later ones.
+  const tasks = page.items.filter((task) => task.task < end);
+  const extent = `${count(tasks.length)} of ${counted(submitted - forgotten, "task")}, the newest first.`;
   return [
-    failure && finding("warning", `Task ${failure.task} has failed. Read the reason below, and submit it again.`),
-    tasksTable(isLatest ? tasks.reverse() : tasks, "No tasks here. Submit one with `seedbed task submit`."),
-    !isLatest && pager(place, next),
+    failedTaskFinding(tasks),
+    submitted > 0 && note(forgotten ? `${extent} The hub has forgotten ${count(forgotten)} more.` : extent),
+    tasksTable(tasks.toReversed(), submitted ? "" : noTasks(service)),
+    links(
+      end < submitted && link("Newer tasks", { ...place, before: end + PAGE < submitted ? end + PAGE : null }),
+      oldest.items[0]?.task < start && link("Older tasks", { ...place, before: start }),
+    ),
   ];
 }
 
 // The scan begins with the oldest task. So the search first asks for the task with this number, and for the latest ones.
 async function searchTasks(place, stage, submitted) {
   const contains = containing(place.search);
-  const matches = (task) => String(task.task) === place.search || contains(task.name, taskUser(task), stageText(task), task.reason);
-  const read = async (from, limit = SCAN_PAGE) => {
-    const { tasks, next } = await get("tasks", { from, limit, stage });
-    return { items: tasks, next };
-  };
+  const matches = (task) => String(task.task) === place.search || contains(
+    task.name, taskUser(task), task.stage, stageText(task), taskProgram(task), task.answer_start, task.reason, task.warning);
+  const read = (from, limit = SCAN_PAGE) => readTasks(from, limit, stage);
   const shortcut = async () => {
     const isNumber = /^\d+$/.test(place.search) && Number(place.search) < submitted;
     const pages = await Promise.all([isNumber && read(place.search, 1), submitted > SCAN_PAGE && read(submitted - SCAN_PAGE)]);
@@ -88,24 +135,34 @@ function taskUser({ user }) {
 
 const stageText = (task) => STAGE_WORDS[task.stage] ?? task.stage;
 
-function workersFinding({ open }, workers) {
-  const banned = workers.filter((worker) => worker.is_blacklisted).map((worker) => worker.worker);
-  if (!workers.some((worker) => worker.is_there && !worker.is_blacklisted)) {
-    return open ? finding("bad", `No worker is connected, so ${counted(open, "task")} cannot run. Start a worker.`)
-      : finding("warning", "No worker is connected, so new tasks cannot run. Start a worker.");
-  }
-  const rested = workers.filter((worker) => worker.is_there && worker.rested?.length).map((worker) => worker.worker);
-  if (rested.length) return finding("warning", `Tasks fail on ${nodeNames(rested)}, and succeed elsewhere. Check the machine, and restart it.`);
-  return banned.length > 0 && finding("warning", `${nodeNames(banned)} gave wrong answers, and no longer gets tasks. Check or replace it.`);
+// The program of a task, with its module or its values.
+function taskProgram({ program, service, module, values = {} }) {
+  const settings = Object.entries(values).map(([name, value]) => `${name}=${/^[\w./-]+$/.test(value) ? value : asJson(value)}`);
+  return [program ?? service, module, ...settings].filter(Boolean).join(" ");
+}
+
+// A list has only the start of a long answer, and nothing of one that is not text.
+function answerCell({ task, answer_start: start, answer_bytes: bytes }) {
+  if (bytes == null) return null;
+  if (start != null && new TextEncoder().encode(start).length === bytes) return folded(start, TASK_CHARACTERS);
+  const excerpt = start != null && element("code", {}, `${start.split("\n")[0].slice(0, TASK_CHARACTERS).toWellFormed()}… `);
+  return element("span", {}, excerpt, actionButton(`Show all ${size(bytes)}`, "showAnswer", task));
+}
+
+async function showAnswer(task) {
+  const { answer, answer_base64: base64 } = await get(`tasks/${task}`);
+  const text = verbatim(answer ?? base64, { class: "preview", tabindex: "0" });
+  await showText(`The answer of task ${task}`, answer == null && note("It is not text, so this is its Base64."), text);
 }
 
 function tasksTable(tasks, ifEmpty) {
-  // A task without a name of its own is named by its position in its submission.
-  const hasName = (task) => !/^\d*$/.test(task.name);
   return table(tasks, {
-    task: (task) => marked("text", `Task ${task.task}${hasName(task) ? `: ${task.name}` : ""}`),
+    task: (task) => `Task\u00a0${task.task}`,
+    name: (task) => marked("text", spelled(task.name)),
+    program: (task) => taskProgram(task) && folded(taskProgram(task), TASK_CHARACTERS),
     user: taskUser,
     state: (task) => marked({ validated: "good", failed: "bad" }[task.stage], stageText(task)),
+    answer: answerCell,
     submitted: (task) => timeCell(task.submitted),
     ...(tasks.some((task) => task.attempts) && { "failed attempts": (task) => task.attempts || "" }),
     ...(tasks.some((task) => task.reason) && { reason: (task) => task.reason }),
@@ -128,7 +185,8 @@ function workersTable(workers) {
   }, "No worker has joined yet.");
 }
 
+addActions({ showAnswer });
 addView({
-  protocol: "scheduler", title: "Tasks", draw: tasksView, rank: 40, search: "Search numbers, names, users, reasons",
+  protocol: "scheduler", title: "Tasks", draw: tasksOrHubsView, rank: 40, search: "Search names, programs, states, answers, users",
   forget: () => { taskUsers = { names: new Map(), validUntil: 0 }; },
 });

@@ -14,10 +14,12 @@ async function usersView(place, service) {
     return searchResults(scan, "user", place, usersTable);
   }
   const { items, next } = await read(place.from);
-  return [usersTable(items, "No users yet. Add one with `seedbed user add`."), pager(place, next)];
+  const total = may(service, "read") ? await totalReport(items.length, isOnlyPage(place, next), "user", ["users"], read)
+    : note(`You see only yourself. Seeing other users needs the grant \`${service}:read\`.`);
+  return [total, usersTable(items, withAdvice("No users yet.", may(service, "admin"), "Add one with `seedbed user add`.")), pager(place, next)];
 }
 
-const grantText = ({ service, level, prefix }) => `${GRANT_VERBS[level]} ${service}${prefix ? `: ${prefix}…` : ""}`;
+const grantText = (grant) => `${GRANT_VERBS[grant.level]} ${grant.service}${grant.prefix ? `: ${scopeText(grant)}` : ""}`;
 
 function userKeyText({ id, expires }) {
   if (!expires) return id;

@@ -21,14 +21,14 @@ function clearOutcome() {
   at("outcome").replaceChildren();
 }
 
-// Shows a message at the foot of the window. With the style "good" it goes by itself, and with "bad" when the user closes it.
+// Shows a message at the foot of the window. With the style "good" or "wait" it goes by itself, and with "bad" when the user closes it.
 // Without a style, it tells of progress, and stays until the next message.
 function tellOutcome(text, style = "") {
   clearOutcome();
   at("outcome").className = style;
   at("outcome").append(marked("", text));
   if (style === "bad") at("outcome").append(actionButton("Close", "clearOutcome"));
-  if (style === "good") outcomeTimer = setTimeout(clearOutcome, OUTCOME_SHOWN_MS);
+  if (["good", "wait"].includes(style)) outcomeTimer = setTimeout(clearOutcome, OUTCOME_SHOWN_MS);
 }
 
 // Draws the view anew after the user has changed something.
@@ -37,13 +37,23 @@ function showChange() {
   refresh();
 }
 
-function showDialog(title, ...content) {
+// Shows a dialog once no other one is open, because that may hold a link that cannot be shown again.
+// Resolves to its form, or to null if the user has signed out meanwhile.
+async function showDialog(title, ...content) {
+  const signOutsBefore = signOuts;
+  while (at("dialog").open) await new Promise((resolve) => at("dialog").addEventListener("close", resolve, { once: true }));
+  if (signOuts !== signOutsBefore) return null;
   const form = element("form", {}, element("h2", { id: "dialog-title" }, title), ...content);
   form.addEventListener("submit", (event) => event.preventDefault());
   at("dialog").replaceChildren(form);
-  if (!at("dialog").open) at("dialog").showModal();
+  at("dialog").showModal();
   form.querySelector("[autofocus]")?.focus();
   return form;
+}
+
+// Shows a whole text.
+function showText(title, ...content) {
+  return showDialog(title, ...content, actionRow(actionButton("Close", "closeDialog", null, { autofocus: true })));
 }
 
 function closeDialog() {
@@ -55,11 +65,12 @@ const inputField = (label, attributes) => element("label", {}, label, element("i
 
 // Asks a question. Resolves to null if the user declines, and otherwise to what `submit` makes of the values of the fields.
 // If `submit` fails, the dialog stays open and shows why. A dangerous question has its focus on "Cancel".
-function askUser({ title, content = [], verb, isDangerous = false, submit = () => true }) {
+async function askUser({ title, content = [], verb, isDangerous = false, submit = () => true }) {
   const problem = element("p", { class: "bad", role: "alert" });
   const agree = element("button", { class: isDangerous ? "danger" : "primary" }, verb);
   const decline = actionButton("Cancel", "closeDialog", null, { autofocus: isDangerous });
-  const form = showDialog(title, ...content, problem, actionRow(decline, agree));
+  const form = await showDialog(title, ...content, problem, actionRow(decline, agree));
+  if (!form) return null;
   return new Promise((resolve) => {
     const listening = new AbortController();
     const finish = (result) => {

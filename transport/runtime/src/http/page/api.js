@@ -1,11 +1,12 @@
-// Requests to the node that serves the page, and what the signed-in user may do.
+// Requests to the node that serves the page.
 
 const TIMEOUT_MS = 12000;
-const LEVELS = ["read", "write", "admin"];
 // The name that the page gives to whoever uses the API token.
 const ADMINISTRATOR = "the administrator";
 // The latest answer of `whoami`.
 let session;
+// Counts how often a user has signed out. Work that a user has begun ends when it changes.
+let signOuts = 0;
 
 // The key stays in this tab, and travels only in a header.
 async function answerTo(path, values = {}, more = {}) {
@@ -20,11 +21,24 @@ async function answerTo(path, values = {}, more = {}) {
 const request = async (...parts) => (await answerTo(...parts)).text();
 const get = async (path, values) => parse(await request(path, values));
 
+// Who has this key, or else the signed-in user. A node that lets anybody read answers to a wrong key, too.
+async function whoHas(token = sessionStorage.token) {
+  const found = parse(await request("whoami", {}, { headers: token && { Authorization: `Bearer ${token}` } }));
+  if (token && !found.user && !found.has_token) throw { status: 401 };
+  return found;
+}
+
 // Integers of 64 bits keep their digits, in browsers that can do that. That is slow, so only texts with long numbers pay for it.
 function parse(text) {
   if (!/\d{16}/.test(text)) return JSON.parse(text);
   const isLong = (value) => Number.isInteger(value) && !Number.isSafeInteger(value);
   return JSON.parse(text, (_, value, context) => context && isLong(value) ? JSON.rawJSON(context.source) : value);
+}
+
+// Every number keeps its digits, so 1.0 is not 1.
+function parseExactly(text) {
+  const isChanged = (value, source) => typeof value === "number" && String(value) !== source;
+  return JSON.parse(text, (_, value, context) => context && isChanged(value, context.source) ? JSON.rawJSON(context.source) : value);
 }
 
 // Gives null for what does not exist, and passes on all other errors.
@@ -35,16 +49,10 @@ function nullIfMissing(error) {
 
 // An error as a sentence. The details of the API begin with a small letter, and have no full stop.
 function explained(error) {
-  if (error.status === 401 && !sessionStorage.token) return "Sign in first.";
-  const text = withNodeNames(error.detail ?? error.message);
+  if (error.status === 401 && !isSignedIn()) return "Sign in first.";
+  // Backticks enclose what users have named, which may look like the number of a node.
+  const text = error.detail?.replace(/`[^`]*`|[^`]+/g, (part) => part.startsWith("`") ? part : withNodeNames(part)) ?? error.message;
   return text.charAt(0).toUpperCase() + text.slice(1) + (text.endsWith(".") ? "" : ".");
 }
 
 const serviceOf = (protocol) => session.services.find((service) => service.protocol === protocol)?.name;
-const grantsFor = (service) => session.user.grants.filter((grant) => grant.service === service);
-
-// Whether the user may do so much with all names of a service that begin with `prefix`: by default, with the whole service.
-function may(service, level, prefix = "") {
-  const isEnough = (grant) => prefix.startsWith(grant.prefix ?? "") && LEVELS.indexOf(grant.level) >= LEVELS.indexOf(level);
-  return !session.user || grantsFor(service).some(isEnough);
-}

@@ -2,7 +2,6 @@
 // The server joins the scripts of this folder into one module.
 
 const SVG = "http://www.w3.org/2000/svg";
-const FOLDED_CHARACTERS = 100;
 
 // Whether a child stands for something. So `condition && child` can leave it out.
 const isPresent = (child) => child != null && child !== "" && child !== false;
@@ -70,14 +69,6 @@ function sortLink(text, order, place, current = place.sort) {
 function figures(values) {
   const pair = ([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value));
   return element("dl", {}, ...Object.entries(values).filter(([, value]) => isPresent(value)).map(pair));
-}
-
-// A short text, or its beginning, which expands to the full text.
-function folded(whole, characters = FOLDED_CHARACTERS) {
-  const short = whole.replace(/\n */g, " ");
-  if (short.length <= characters) return element("code", {}, short);
-  const summary = element("summary", {}, element("code", {}, `${short.slice(0, characters)}…`));
-  return element("details", {}, summary, element("pre", {}, whole));
 }
 
 // Changes only what differs, so that the focus, a selection and opened details outlast an update.

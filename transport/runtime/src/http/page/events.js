@@ -93,7 +93,10 @@ async function eventsView(place) {
   if (place.search) return searchEvents(place);
   const newest = (await get("status")).events.at(-1)?.seq ?? 0;
   const events = await eventsAfter(Math.max(0, newest - EVENTS_SHOWN));
-  return [heading(`Latest events of ${session.node}`), eventsTable(events.slice(0, EVENTS_SHOWN), "Nothing has happened yet.")];
+  const shown = events.slice(0, EVENTS_SHOWN);
+  const extent = newest > shown.length ? `These are the newest ${count(shown.length)} of ${counted(newest, "event")}. Search to find older ones.`
+    : `${counted(shown.length, "event")}, the newest first.`;
+  return [heading(`Latest events of ${session.node}`), shown.length > 0 && note(extent), eventsTable(shown, "Nothing has happened yet.")];
 }
 
 async function searchEvents(place) {

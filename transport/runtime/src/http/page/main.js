@@ -1,4 +1,4 @@
-// Signs in, chooses the view, and draws it again every second.
+// Chooses the view, and draws it again every second.
 // The sentence at the top does not wait for the view, because a service without a majority takes long to refuse.
 
 const REFRESH_MS = 1000;
@@ -14,19 +14,30 @@ let verdict, viewFinding;
 // The drawing that is under way, and the address of the content that the page shows.
 let drawing, shownHash;
 
-// The views that the user can see, each with the name of its service.
+// All views of the cluster, each with the name of its service. One that the user may not see has the grant that it `lacks`.
 function views() {
-  const services = SERVICE_VIEWS.map((view) => ({ ...view, service: serviceOf(view.protocol) }))
-    .filter(({ service, needsNoGrant }) => service && (!session.user || needsNoGrant || grantsFor(service).length));
-  const seesCluster = may("cluster", "read");
+  const services = SERVICE_VIEWS.filter((view) => serviceOf(view.protocol)).map((view) => {
+    const service = serviceOf(view.protocol);
+    return { ...view, service, lacks: session.user && !view.needsNoGrant && !grantsFor(service).length && `${service}:read` };
+  });
+  const lacking = (service, level) => !may(service, level) && `${service}:${level}`;
+  const lacks = lacking("cluster", "read");
   return [
-    seesCluster && { title: "Nodes", draw: nodesView },
+    { title: "Nodes", draw: nodesView, lacks },
     ...services,
-    seesCluster && { title: "Traffic", draw: trafficView },
-    seesCluster && { title: "Events", draw: eventsView, search: "Search the events of this node" },
-    isCloud && may(serviceOf("access"), "admin")
-      && { title: "Audit log", draw: auditView, search: "Search users, names and requests" },
+    { title: "Traffic", draw: trafficView, lacks },
+    { title: "Events", draw: eventsView, search: "Search the events of this node", lacks },
+    isCloud && { title: "Audit log", draw: auditView, search: "Search users, names and requests", lacks: lacking(serviceOf("access"), "admin") },
   ].filter(Boolean);
+}
+
+// The view with this title. If the user cannot see that, it is one that says why, and never another one.
+function viewTitled(title) {
+  const view = views().find((it) => it.title === title);
+  if (view && !view.lacks) return view;
+  const refusal = view ? { status: 403, message: `You may not see ${title}: that needs the grant \`${view.lacks}\`.` }
+    : { status: 404, message: `This cluster has no view named ${quoted(title)}.` };
+  return { title, draw: () => Promise.reject(refusal) };
 }
 
 // Shows the view's own finding only if it is more severe than the verdict, or if all is well.
@@ -50,26 +61,20 @@ function clearHead() {
   verdict = null;
 }
 
-function signOut(problem) {
+function stopRefreshing() {
   round += 1;
   clearTimeout(timer);
-  sessionStorage.clear();
-  for (const view of SERVICE_VIEWS) view.forget?.();
-  for (const clear of [clearHead, clearView, clearOutcome, closeDialog, showSentence]) clear();
-  at("login").hidden = false;
-  at("problem").textContent = problem ?? "";
-  at("token").focus();
 }
 
 // Draws the head of the page, and returns the function that draws the chosen view.
 function drawHead() {
-  const [place, all] = [placeInUrl(), views()];
+  const [place, all] = [placeInUrl(), views().filter((view) => !view.lacks)];
   const meant = SERVICE_VIEWS.find((view) => view.isMeant?.(place))?.title ?? place.view;
-  const chosen = all.find(({ title }) => title === meant) ?? all[0];
+  const chosen = meant ? viewTitled(meant) : all[0];
   document.title = `${chosen.title} · ${session.cluster}`;
   at("name").textContent = session.cluster;
   at("about").textContent = session.user ? `${session.user.name} at ${session.node}` : `at ${session.node}`;
-  // A cluster without users lets anybody on its machine read, but changes need the API token.
+  // A cluster may let anybody on its machine read, but changes need the API token.
   at("logout").hidden = false;
   update(at("logout"), [new Text(sessionStorage.token ? "Sign out" : "Sign in")]);
   update(at("views"), all.map(({ title }) => link(title, { view: title }, title === chosen.title)));
@@ -105,9 +110,13 @@ async function refresh({ isRoutine = false } = {}) {
   const mine = ++round;
   clearTimeout(timer);
   if (!isRoutine) drawing = null;
+  const endWatch = watchForSilence(() => {
+    verdict = silentNode();
+    showSentence();
+  });
   try {
     const drawWithoutKey = SERVICE_VIEWS.map((view) => view.withoutKey?.(placeInUrl())).find(Boolean);
-    const found = drawWithoutKey ? null : await get("whoami");
+    const found = drawWithoutKey ? null : await whoHas();
     if (mine !== round) return;
     session = found;
     // The views may still work, and help to find the cause.
@@ -120,9 +129,10 @@ async function refresh({ isRoutine = false } = {}) {
     if (!drawing) drawView(draw);
   } catch (error) {
     if (mine !== round) return;
-    if (error.status === 401) return signOut(sessionStorage.token && "The key is wrong, has expired or was removed.");
-    const silent = `${session?.node ?? "The node"} does not answer, so this page is out of date. Start it again, or open the page of another node.`;
-    verdict = finding("bad", error.status ? explained(error) : silent);
+    if (error.status === 401) return isSignedIn() ? signOut(WRONG_KEY) : showSignIn();
+    verdict = error.status ? finding("bad", explained(error)) : silentNode();
+  } finally {
+    endWatch();
   }
   showSentence();
   if (!document.hidden) timer = setTimeout(refresh, REFRESH_MS, { isRoutine: true });
@@ -144,15 +154,6 @@ function followAddress({ oldURL } = {}) {
   refresh();
 }
 
-at("login").addEventListener("submit", (event) => {
-  event.preventDefault();
-  // A header cannot hold other characters, and no key has them.
-  sessionStorage.token = at("token").value.trim().replace(/[^!-~]/g, "?");
-  at("token").value = "";
-  at("problem").textContent = "";
-  refresh();
-});
-at("logout").addEventListener("click", () => signOut());
 at("menu").addEventListener("change", () => location.assign(`#${query({ view: at("menu").value })}`));
 at("search").addEventListener("input", () => {
   clearTimeout(typingTimer);

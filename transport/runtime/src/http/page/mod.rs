@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use axum::extract::State;
-use axum::http::header;
+use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use bytes::Bytes;
 use serde_json::{Value, json};
 
 use super::app::App;
+use super::guard::shows_token;
 use super::{Body, Caller, Operation, Route, Scope, rest};
 
 /// The page runs its own script and no other, cannot turn text into markup, and connects to its own server only.
@@ -23,7 +24,9 @@ const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
 pub(super) fn script(views: &[&str]) -> Bytes {
     let before = [
         include_str!("elements.js"),
+        include_str!("text.js"),
         include_str!("api.js"),
+        include_str!("grants.js"),
         include_str!("views.js"),
         include_str!("actions.js"),
         include_str!("search.js"),
@@ -34,6 +37,7 @@ pub(super) fn script(views: &[&str]) -> Bytes {
         include_str!("traffic.js"),
         include_str!("events.js"),
         include_str!("audit.js"),
+        include_str!("session.js"),
         include_str!("main.js"),
     ];
     [&before[..], views, &after[..]].concat().concat().into()
@@ -67,7 +71,11 @@ pub(super) const ROUTES: &[Route<Arc<App>>] = &[
         operation: Operation::read(
             "/api/v1/whoami",
             "The user whose key the request shows, and the services of the cluster.",
-            &[(200, "`cluster`, `node`, `services`, and `user`: null without a key.", Body::AnyJson)],
+            &[(
+                200,
+                "`cluster`, `node`, `services`, `has_token`, and `user`: null without a key.",
+                Body::AnyJson,
+            )],
         )
         .within(Scope::Handler),
         handler: || get(whoami),
@@ -86,10 +94,31 @@ fn file(kind: &'static str, text: impl IntoResponse) -> Response {
     ([(header::CONTENT_TYPE, kind), (header::CONTENT_SECURITY_POLICY, POLICY)], text).into_response()
 }
 
-async fn whoami(State(app): State<Arc<App>>, caller: Caller) -> Response {
-    let services = app.services().into_iter();
-    let services: Value =
-        services.map(|(name, it)| json!({ "name": name, "protocol": it.status().protocol })).collect();
-    let (status, user) = (app.node().status(), caller.user().map(super::users::described));
-    rest::json(&json!({ "cluster": status.cluster, "node": status.name, "services": services, "user": user }))
+async fn whoami(State(app): State<Arc<App>>, caller: Caller, headers: HeaderMap) -> Response {
+    let members = app.node().cluster();
+    let services = app.services().into_iter().map(|(name, it)| {
+        let has_grant =
+            caller.user().is_none_or(|user| user.grants.iter().any(|grant| grant.service == name));
+        let hubs = if has_grant { hubs(&members, &name) } else { Vec::new() };
+        json!({ "name": name, "protocol": it.status().protocol, "hubs": hubs })
+    });
+    let status = app.node().status();
+    rest::json(&json!({
+        "cluster": status.cluster,
+        "node": status.name,
+        "services": services.collect::<Value>(),
+        "user": caller.user().map(|user| super::users::described(user, app.state())),
+        // If reads are open, the guard lets a wrong token pass. The page must still refuse it.
+        "has_token": shows_token(&app, &headers),
+    }))
+}
+
+/// The running hubs of a service, each with the address on which its API listens. A worker's page leads there.
+fn hubs(members: &[Value], service: &str) -> Vec<Value> {
+    let is_hub = |member: &&Value| {
+        // The facts of a cloud's node are its roles in the services.
+        let role = member["facts"][service].as_str().or_else(|| member["role"].as_str());
+        member["up"] == true && matches!(role, Some("hub" | "standby"))
+    };
+    members.iter().filter(is_hub).map(|hub| json!({ "node": hub["node"], "api": hub["api"] })).collect()
 }

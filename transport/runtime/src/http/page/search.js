@@ -10,6 +10,8 @@ const SCAN_MATCHES = 1000;
 const SCAN_PATIENCE_MS = 300;
 // A scan is repeated after this time for each page beyond its first. So a long one keeps the nodes busy only now and then.
 const SCAN_REST_MS = 2000;
+// A scan that only counts pauses after so many items.
+const COUNTED_MAX = 100000;
 
 let latestScan;
 
@@ -34,7 +36,8 @@ async function scanned(key, source) {
   do {
     await Promise.race([awaited.paused, new Promise((resolve) => setTimeout(resolve, SCAN_PATIENCE_MS))]);
   } while (awaited.isRunning && !awaited.pages);
-  if (!awaited.isRunning && latestScan === scan) latestScan = scan = awaited;
+  // If the user has extended the scan meanwhile, its successor is void.
+  if (!awaited.isRunning && latestScan === scan && scan.successor === awaited) latestScan = scan = awaited;
   if (scan.error) throw scan.error;
   return scan;
 }
@@ -110,13 +113,28 @@ function containing(search) {
 
 const furtherButton = (scan) => !scan.isRunning && !scan.isComplete && actionButton("Look further", "extendScan");
 
+// A long scan is repeated seldom, so its result may be old.
+const asOf = (scan) => scan.pages > 1 ? `, as of ${new Date(scan.began).toLocaleTimeString("sv")}` : "";
+
+// Says how many items a listing has, of which the view shows a page with so many. The APIs tell no totals, so a listing that is not
+// `isWhole` on that page is scanned: `key` and `read` are those of `scanned`. `noun` names one item.
+async function totalReport(shown, isWhole, noun, key, read) {
+  if (isWhole) return shown > 0 && note(`${counted(shown, noun)}.`);
+  const readPlaces = async (from) => {
+    const { items, next } = await read(from);
+    return { items: items.map(() => ({})), next };
+  };
+  const scan = await scanned(["total", ...key], { read: readPlaces, identify: (item) => item, matchesMax: COUNTED_MAX });
+  const total = `${scan.isComplete ? "" : "more than "}${counted(scan.looked, noun)}`;
+  return links(marked("soft", `${count(shown)} of ${total}${asOf(scan)}.`), furtherButton(scan));
+}
+
 // Says what a search has found, and how far it has looked. `noun` names one item.
 function searchReport(scan, noun) {
   const matches = counted(scan.matched.size, "match", "matches");
   const looked = counted(scan.looked, noun);
-  const asOf = scan.pages > 1 ? `, as of ${new Date(scan.began).toLocaleTimeString("sv")}` : "";
   const text = scan.isRunning ? `Searching: ${matches} so far, after ${looked}…`
-    : scan.isComplete ? `${matches} among ${scan.looked > 1 ? "all " : ""}${looked}${asOf}.`
+    : scan.isComplete ? `${matches} among ${scan.looked > 1 ? "all " : ""}${looked}${asOf(scan)}.`
     : `${matches} so far. The search has paused after ${looked}, and there are more.`;
   return links(marked(scan.isRunning || scan.isComplete ? "soft" : "wait", text), furtherButton(scan));
 }

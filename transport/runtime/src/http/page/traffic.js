@@ -9,6 +9,9 @@ const SEPARATE_BARS_MAX = 60;
 
 async function trafficView(place) {
   const nodes = isCloud ? (await get("cloud/traffic")).nodes : [{ name: session.node, traffic: await get("traffic") }];
+  if (place.node && !nodes.some(({ name }) => name === place.node)) {
+    throw { status: 404, message: `This page has no figures of a node named ${quoted(place.node)}.` };
+  }
   const answering = nodes.filter((node) => node.traffic);
   const silent = nodes.filter((node) => !node.traffic).map((node) => node.name);
   // A young cluster gets the shortest span that shows all its life.

@@ -21,7 +21,15 @@ function addView(view) {
 // Backticks in the text enclose commands.
 const finding = (level, text) => ({ level, text });
 
+// The content of a view for a place that is forbidden or missing. `others` leads to the places that the user may see.
+const refusedPlace = (reason, others) => [finding("warning", "This place cannot be shown."), element("p", {}, reason), others];
+
 const PAGE = 50;
+
+// A sentence about an empty view. It ends with the `advice` only if the user may follow that.
+const withAdvice = (text, isAllowed, advice) => isAllowed ? `${text} ${advice}` : text;
+
+const isOnlyPage = (place, next) => place.from == null && next == null;
 
 function pager(place, next) {
   return links(

@@ -19,8 +19,7 @@ async function documentsView(place, service) {
   }
   const here = { ...place, collection };
   const list = async (values) => {
-    const text = await request(`collections/${encodeURIComponent(collection)}/documents`, { sort: place.sort, ...values });
-    const { documents, next } = parseExactly(text);
+    const { documents, next } = await get(`collections/${encodeURIComponent(collection)}/documents`, { sort: place.sort, ...values });
     return { items: documents, next };
   };
   const hint = (shown) => shown.length > 0 && note("Select an `_id` to see its whole document as JSON.");
@@ -46,7 +45,7 @@ function searchDocuments(list, { collection, search, sort }) {
   });
 }
 
-// A number may be an object, too: see `parseExactly`.
+// A long integer is an object, too: see `parse`.
 const isNested = (value) => value != null && typeof value === "object" && !JSON.isRawJSON?.(value);
 // A path escapes two characters (RFC 6901).
 const fieldPath = (name) => `/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`;

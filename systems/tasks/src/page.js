@@ -187,6 +187,6 @@ function workersTable(workers) {
 
 addActions({ showAnswer });
 addView({
-  protocol: "scheduler", title: "Tasks", draw: tasksOrHubsView, rank: 40, search: "Search names, programs, states, answers, users",
+  protocol: "scheduler", title: "Tasks", draw: tasksOrHubsView, rank: 40, search: "Search tasks, programs and answers",
   forget: () => { taskUsers = { names: new Map(), validUntil: 0 }; },
 });

@@ -35,12 +35,6 @@ function parse(text) {
   return JSON.parse(text, (_, value, context) => context && isLong(value) ? JSON.rawJSON(context.source) : value);
 }
 
-// Every number keeps its digits, so 1.0 is not 1.
-function parseExactly(text) {
-  const isChanged = (value, source) => typeof value === "number" && String(value) !== source;
-  return JSON.parse(text, (_, value, context) => context && isChanged(value, context.source) ? JSON.rawJSON(context.source) : value);
-}
-
 // Gives null for what does not exist, and passes on all other errors.
 function nullIfMissing(error) {
   if (error.status !== 404) throw error;

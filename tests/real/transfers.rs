@@ -77,17 +77,6 @@ fn the_transfer_of_a_folder_goes_on_past_bad_files() {
 }
 
 #[test]
-fn the_files_of_a_folder_that_moves_are_not_in_each_others_way() {
-    let fixture = one_node("transfers-moves");
-    let admin = Client::of(&fixture, 0, ADMIN);
-    for name in ["a/b/b", "a/b/c"] {
-        assert_eq!(admin.send(&format!("PUT /api/v1/files/{name}"), name).0, 201);
-    }
-    admin.done("files mv a/b a");
-    assert_eq!(["a/b", "a/c"].map(|name| admin.done(&format!("files get {name} -"))), ["a/b/b", "a/b/c"]);
-}
-
-#[test]
 fn a_file_that_became_a_folder_is_named_and_nothing_is_deleted() {
     let fixture = one_node("transfers-conflicts");
     let admin = Client::of(&fixture, 0, ADMIN);
@@ -124,19 +113,17 @@ fn a_file_that_became_a_folder_is_named_and_nothing_is_deleted() {
     assert_eq!(names, ["w/d.txt", "w/d/a", "w/f", "w/other"]);
 
     for line in [
-        "PUT /api/v1/files/w/f/deep/a",
-        "PUT /api/v1/files/w/d",
-        "POST /api/v1/storage/moves/w/other?to=w/d",
-        "POST /api/v1/storage/moves/w/other?to=w/f/a",
+        "PUT /api/v1/files/w/f/deep/a?tree=true",
+        "PUT /api/v1/files/w/d?tree=true",
+        "POST /api/v1/storage/moves/w/other?to=w/d&tree=true",
+        "POST /api/v1/storage/moves/w/other?to=w/f/a&tree=true",
     ] {
         assert_eq!(admin.send(line, "").0, 409, "{line}");
     }
 
-    // S3 can write both, because the catalogue allows it. Either side can then be replaced.
-    admin.done("files put new/f/deep/a pair");
-    let entry = r#"{"Log":{"Change":{"entry":{"Move":["pair","w/f/deep/a","None"]},"key":null}}}"#;
-    admin.done(&format!("ask --service files {entry}"));
-    assert_eq!(admin.send("PUT /api/v1/files/w/f/deep/a", "new/f/deep/a").0, 200);
+    // Without that parameter, REST can write both, like S3. Either side can then be replaced.
+    assert_eq!(admin.send("PUT /api/v1/files/w/f/deep/a", "").0, 201);
+    assert_eq!(admin.send("PUT /api/v1/files/w/f/deep/a?tree=true", "new/f/deep/a").0, 200);
     refused("sync new/f w/f", 1, "w/f is a file in the store");
     refused("get w/f -", 0, "skipped the folder w/f/");
     // A file that moves is not in its own way.

@@ -13,7 +13,7 @@ async function removeFile(file) {
 }
 
 async function moveFile(name, to) {
-  await request(fileRoute("storage/moves", name), { to }, { method: "POST", headers: ONLY_IF_NEW })
+  await request(fileRoute("storage/moves", name), { to, tree: true }, { method: "POST", headers: ONLY_IF_NEW })
     .catch(rewording(412, `A file named ${quoted(to)} exists already.`));
 }
 

@@ -79,7 +79,7 @@ async function send(upload, name, condition) {
   const body = await upload.open().catch(unreadable);
   // To `fetch`, a file that cannot be read would look like a node that does not answer.
   await body.slice(0, 1).arrayBuffer().catch(unreadable);
-  await request(fileRoute("files", name), {}, { method: "PUT", body, headers: condition, signal: null });
+  await request(fileRoute("files", name), { tree: true }, { method: "PUT", body, headers: condition, signal: null });
 }
 
 /**

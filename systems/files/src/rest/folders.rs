@@ -1,14 +1,19 @@
 //! Keeps a name from being both a file and a folder, because no file system could hold such a pair.
 //!
-//! The catalogue accepts `a` beside `a/b`, as S3 demands. So the REST resources look before they write. The look and the write are
-//! two steps: two requests at the same moment can still make a pair.
+//! The catalogue accepts `a` beside `a/b`, as S3 demands. So a request with `tree=true`, such as one of the console, looks
+//! before it writes. The look and the write are two steps: two requests at the same moment can still make a pair.
 
 use axum::http::StatusCode;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use seedbed_runtime::http::Problem;
+use seedbed_runtime::http::{Problem, rest};
 
 use super::Api;
 use super::names::{LOOKUPS_AT_ONCE, first_files, stored};
+
+/// Whether a request with this query wants the names to stay a tree.
+pub(super) fn keeps_tree(query: Option<&str>) -> Result<bool, Problem> {
+    rest::value(query, "tree").map_or(Ok(false), |value| rest::flag("tree", &value))
+}
 
 /// Refuses a new file that would have the name of a folder, or be below a file. `leaving` is a file that the same request moves away.
 pub(super) async fn check_place(api: &Api, name: &str, leaving: Option<&str>) -> Result<(), Problem> {

@@ -14,7 +14,7 @@ use seedbed_runtime::http::{Caller, Problem, rest};
 use serde_json::{Value, json};
 
 use super::conditions::write_if;
-use super::folders::check_place;
+use super::folders::{check_place, keeps_tree};
 use super::{Answered, Api, ask, download, problem, refusal};
 use crate::content::crypto::Envelope;
 use crate::content::time;
@@ -107,11 +107,6 @@ async fn move_marker(api: &Api, name: &str, to: &str, condition: Condition) -> A
     if marker.metadata.size > 0 {
         return Err(problem(FileError::Name));
     }
-    // For a marker, 409 tells the client that it may drop it. This one must stay.
-    check_place(api, to, None).await.map_err(|problem| match problem.status {
-        StatusCode::CONFLICT => Problem::bad_request(problem.detail),
-        _ => problem,
-    })?;
     let put = ObjectEntry::Put {
         name: to.into(),
         condition,
@@ -144,12 +139,22 @@ pub(super) async fn rename(
     let to = rest::value(query.as_deref(), "to")
         .ok_or_else(|| Problem::bad_request("expected the new name in the parameter `to`"))?;
     caller.require(Level::Write, &to)?;
+    let keeps_tree = keeps_tree(query.as_deref())?;
     let (name, conditions) = (name?.0, Conditions::strict(&headers)?);
     if name.ends_with('/') && to.ends_with('/') && name != to {
+        if keeps_tree {
+            // For a marker, 409 tells the client that it may drop it. This one must stay.
+            check_place(&api, &to, None).await.map_err(|problem| match problem.status {
+                StatusCode::CONFLICT => Problem::bad_request(problem.detail),
+                _ => problem,
+            })?;
+        }
         return write_if(&api, &to, &conditions, |condition| move_marker(&api, &name, &to, condition)).await;
     }
-    check_name(&to).map_err(problem)?;
-    check_place(&api, &to, Some(&name)).await?;
+    if keeps_tree {
+        check_name(&to).map_err(problem)?;
+        check_place(&api, &to, Some(&name)).await?;
+    }
     let rename =
         |condition| change_once(&api, Entry::Move(name.clone(), to.to_string(), condition), &headers);
     write_if(&api, &to, &conditions, rename).await

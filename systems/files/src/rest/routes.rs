@@ -37,7 +37,7 @@ const WRITTEN: &[Answer] = &[
     (202, "The upload continues at `offset`.", Body::Json("FileUpload")),
     (
         409,
-        "The name is that of a folder or below a file, or the upload is at another offset or must begin again.",
+        "The name breaks the `tree`, or the upload is at another offset or must begin again.",
         Body::Problem,
     ),
     UNKNOWN,
@@ -60,6 +60,11 @@ const FROM: Parameter = Parameter { name: "from", about: "`next` of the page bef
 const TO: Parameter = Parameter { name: "to", about: "The new name.", ..PREFIX };
 const FOLDERS: Parameter =
     Parameter { name: "folders", about: "Whether a folder stands for its files.", schema: boolean, ..PREFIX };
+const TREE: Parameter = Parameter {
+    name: "tree",
+    about: "Whether to refuse a new name that is a folder's, or lies below a file.",
+    ..FOLDERS
+};
 const LIMIT: Parameter =
     Parameter { name: "limit", about: "Maximum number of names, up to 1000.", schema: natural, ..PREFIX };
 const SIZE: Parameter = Parameter { name: "size", about: "The size of the whole file.", ..LIMIT };
@@ -109,7 +114,7 @@ pub(super) const ROUTES: &[Route<Api>] = &[
     },
     Route {
         operation: Operation::write("put", FILE, "Writes a file.", WRITTEN)
-            .with(&[NAME, UPLOAD, OFFSET, HASH, IF, UNLESS, UNMODIFIED])
+            .with(&[NAME, UPLOAD, OFFSET, TREE, HASH, IF, UNLESS, UNMODIFIED])
             .taking(CONTENT)
             .of_bytes(seedbed_core_files::FILE_MAX as usize)
             .within(NAMED),
@@ -126,7 +131,7 @@ pub(super) const ROUTES: &[Route<Api>] = &[
             "post",
             "/api/v1/storage/uploads/{*name}",
             "Begins a resumable upload, or finds the one with this name and content.",
-            &[(200, "The upload.", Body::Json("FileUpload")), (409, "The name is that of a folder, or below a file.", Body::Problem), UNMET, FULL, NODE_DOWN, NO_REPLY],
+            &[(200, "The upload.", Body::Json("FileUpload")), UNMET, FULL, NODE_DOWN, NO_REPLY],
         )
         .with(&[NAME, SIZE, HASH, IF, UNLESS, UNMODIFIED])
         .within(NAMED),
@@ -141,7 +146,7 @@ pub(super) const ROUTES: &[Route<Api>] = &[
                 (204, "The change is made.", Body::Nothing),
                 (
                     409,
-                    "The new name is that of a folder or below a file, or a folder marker of S3 would leave all buckets.",
+                    "The new name breaks the `tree`, or a folder marker of S3 would leave all buckets.",
                     Body::Problem,
                 ),
                 UNKNOWN,
@@ -151,7 +156,7 @@ pub(super) const ROUTES: &[Route<Api>] = &[
                 NO_REPLY,
             ],
         )
-        .with(&[NAME, TO, IF, UNLESS, UNMODIFIED])
+        .with(&[NAME, TO, TREE, IF, UNLESS, UNMODIFIED])
         .within(NAMED),
         handler: || post(names::rename),
     },

@@ -1,8 +1,7 @@
 //! Names that are both a file and a folder.
 //!
-//! The store can hold `a` beside `a/b`, as S3 demands, but no file system can. A node refuses each file that would make such a
-//! pair. The commands look first, so that they move no part of a folder that cannot move whole. They never delete the older side:
-//! they name it, and leave the choice to the user.
+//! The store can hold `a` beside `a/b`, as S3 demands, but no file system can. So the commands write no such pair. Nor do they
+//! delete the older side: they name it, and leave the choice to the user.
 
 use anyhow::{Result, bail};
 use seedbed_real::commands::client::{plain, status_of};

@@ -20,10 +20,10 @@ use seedbed_runtime::http::rest::escaped;
 use seedbed_runtime::http::s3_credentials;
 
 use self::conflicts::Obstacles;
-use self::remote::{Remote, StoredFile, folder};
+use self::remote::{Remote, folder};
 pub(crate) use self::share::{Share, Shares};
 use seedbed_real::commands::client::settle;
-use seedbed_real::commands::client::{Endpoints, plain, status_of};
+use seedbed_real::commands::client::{Endpoints, plain};
 use seedbed_real::commands::{Done, Verdict, print};
 
 /// Store, fetch and manage files.
@@ -243,42 +243,22 @@ fn rename(remote: &mut Remote, name: &str, to: &str) -> anyhow::Result<()> {
     }
     let obstacles = Obstacles::of(remote, to)?.without(&sources);
     targets.clone().try_for_each(|target| obstacles.check(&target))?;
-    // A file that has yet to move may be in the way of another, as `a/b/c` is when `a/b/b` becomes `a/b`. That one waits its turn.
-    let mut waiting: Vec<_> = files.iter().zip(targets).collect();
-    loop {
-        let before = waiting.len();
-        let mut blocked = Vec::new();
-        let mut refusal = None;
-        for (file, target) in waiting {
-            match move_file(remote, file, &target) {
-                Err(error) if status_of(&error) == Some(StatusCode::CONFLICT.as_u16()) => {
-                    refusal = Some(error);
-                    blocked.push((file, target));
-                }
-                moved => moved?,
+    for (file, target) in files.iter().zip(targets) {
+        let source = &file.name;
+        let route = format!("{}?to={}", remote::path("storage/moves", source), escaped(&target));
+        match remote.0.change(Method::POST, &route, &[], &[]) {
+            Err(error) if file.is_folder_marker() && error.status == Some(StatusCode::CONFLICT.as_u16()) => {
+                remote.0.change(Method::DELETE, &remote::path("files", source), &[], &[])?;
+                eprintln!("dropped {}: only a folder within a bucket can have a marker", plain(source));
             }
+            // Its name may not be a path, or the node may run an earlier version. The files must still move.
+            Err(error)
+                if file.is_folder_marker() && error.status == Some(StatusCode::BAD_REQUEST.as_u16()) =>
+            {
+                eprintln!("skipped {}: the node cannot move this folder marker", plain(source));
+            }
+            moved => drop(moved?),
         }
-        match refusal {
-            None => return Ok(()),
-            Some(error) if blocked.len() == before => return Err(error),
-            Some(_) => waiting = blocked,
-        }
-    }
-}
-
-fn move_file(remote: &mut Remote, file: &StoredFile, target: &str) -> anyhow::Result<()> {
-    let source = &file.name;
-    let route = format!("{}?to={}", remote::path("storage/moves", source), escaped(target));
-    match remote.0.change(Method::POST, &route, &[], &[]) {
-        Err(error) if file.is_folder_marker() && error.status == Some(StatusCode::CONFLICT.as_u16()) => {
-            remote.0.change(Method::DELETE, &remote::path("files", source), &[], &[])?;
-            eprintln!("dropped {}: only a folder within a bucket can have a marker", plain(source));
-        }
-        // Its name may not be a path, or the node may run an earlier version. The files must still move.
-        Err(error) if file.is_folder_marker() && error.status == Some(StatusCode::BAD_REQUEST.as_u16()) => {
-            eprintln!("skipped {}: the node cannot move this folder marker", plain(source));
-        }
-        moved => drop(moved?),
     }
     Ok(())
 }

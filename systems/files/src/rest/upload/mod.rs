@@ -28,7 +28,7 @@ use serde_json::json;
 use self::body::{Block, Blocks};
 use self::resuming::Resumption;
 use super::conditions::{self, write_if};
-use super::folders::check_place;
+use super::folders::{check_place, keeps_tree};
 use super::{Answered, Api, CHECKSUM, ask, compute, header, unix_seconds};
 use crate::content::crypto::{Envelope, Key};
 use crate::content::cutting::{CuttingAppender, Destination, PieceSealer, is_one_piece};
@@ -49,6 +49,8 @@ struct NewFile {
     media_type: String,
     expected: Option<blake3::Hash>,
     key: Key,
+    /// Whether the file must neither take the name of a folder, nor lie below a file.
+    keeps_tree: bool,
 }
 
 pub(super) async fn put(
@@ -60,8 +62,9 @@ pub(super) async fn put(
     body: Body,
 ) -> Answered {
     let mut blocks = Blocks::of(body);
-    let file = NewFile::of(api, caller, name?.0, &headers)?;
-    rest::pairs(query.as_deref(), &["upload", "offset"])?;
+    let keeps_tree = keeps_tree(query.as_deref())?;
+    let file = NewFile { keeps_tree, ..NewFile::of(api, caller, name?.0, &headers)? };
+    rest::pairs(query.as_deref(), &["upload", "offset", "tree"])?;
     match ["upload", "offset"].map(|name| rest::value(query.as_deref(), name)) {
         [None, None] => file.write(&mut blocks).await,
         [Some(id), Some(offset)] => {
@@ -116,13 +119,17 @@ impl NewFile {
             )));
         }
         let conditions = Conditions::strict(headers)?;
-        Ok(Self { api, caller, name, conditions, media_type, expected, key: Key::new()? })
+        Ok(Self { api, caller, name, conditions, media_type, expected, key: Key::new()?, keeps_tree: false })
     }
 
     /// Changes the store, if the caller still may.
     async fn change(&self, command: Command) -> Result<Answer, Problem> {
         self.caller.confirmed().await?;
         ask(&self.api, command).await
+    }
+
+    async fn check_tree(&self) -> Result<(), Problem> {
+        if self.keeps_tree { check_place(&self.api, &self.name, None).await } else { Ok(()) }
     }
 
     fn metadata(&self, key: Key, size: u64, checksum: blake3::Hash) -> Result<Metadata, Problem> {
@@ -138,7 +145,7 @@ impl NewFile {
 
     async fn begin(&self, size: u64, tag: Option<[u8; 16]>) -> Result<(u64, Box<Upload>), Problem> {
         admit(&self.api).await?;
-        check_place(&self.api, &self.name, None).await?;
+        self.check_tree().await?;
         let metadata = self.metadata(self.key, size, self.expected.unwrap_or([0; 32].into()))?;
         let begin = |condition| {
             self.change(
@@ -265,7 +272,7 @@ impl NewFile {
 
     async fn commit(&self, command: Command, metadata: &Metadata) -> Answered {
         // A long upload was checked at its start, but a folder may have appeared since.
-        check_place(&self.api, &self.name, None).await?;
+        self.check_tree().await?;
         let Answer::Written(version, is_new) = self.change(command).await? else {
             return Err(Problem::unexpected_reply());
         };

@@ -144,7 +144,8 @@ fn a_planted_flaw_is_told_by_up_the_log_and_status() {
     ] {
         fixture.write_cluster("cloud.toml", &format!("nodes = 1\n{file}"));
         let warnings = starts(&fixture, &[]);
-        let status = Client::of(&fixture, 0, ADMIN).done("status");
+        // A cloud of one node survives no failure, so its verdict is yellow.
+        let status = Client::of(&fixture, 0, ADMIN).run("status").out;
         for text in [warnings, fixture.read("cloud/n0/log"), status] {
             let lines: Vec<&str> = text.lines().filter(|line| line.contains("deliberate bug")).collect();
             assert!(matches!(lines[..], [line] if line.contains(told)), "{text}");

@@ -38,6 +38,7 @@ class User:
             if status == 403:
                 return None, []
             page = json.loads(body)
+            assert page[field] or not (cursors or page["next"]), "an empty page tells of a hidden name"
             names += [item[name] for item in page[field]]
             if page["next"] is None:
                 return names, cursors

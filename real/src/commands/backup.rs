@@ -53,6 +53,7 @@ pub(super) struct Restore {
 impl Backup {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
         let info = backup(&self.dir, &self.out, registry).map_err(told)?;
+        super::warn_of_git(&self.out);
         let (nodes, out) = (info.nodes.len(), self.out.display());
         let secrets = info.secrets.join(", ");
         print(&format!("{out}: {nodes} nodes of {}\nIt holds secrets: {secrets}.\n", info.cluster))?;

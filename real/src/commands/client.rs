@@ -30,7 +30,7 @@ const ANSWER_MAX: u64 = 16 << 20;
 #[derive(Args, Debug, Default)]
 pub struct Credentials {
     /// A file with the node's API token, or with the key of a user. Default: the token of your own running node at that address,
-    /// if its cluster was started in the current folder.
+    /// if its folder or its cluster's lies in the current one or in `.seedbed`.
     #[arg(long, value_name = "FILE", env = "SEEDBED_TOKEN_FILE", hide_env_values = true)]
     token_file: Option<PathBuf>,
     /// For HTTPS: a PEM file with the certificates to trust. Default: the authority that Seedbed has made for such a node, else

@@ -3,16 +3,20 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// Warns if `git add` would take the token in this folder.
-pub fn warn_of_git(folder: &Path) {
+/// Warns if `git add` would take this secret file.
+pub fn warn_of_git(secret: &Path) {
     // Other exit codes say that the file is ignored, or lies in no repository.
     const NOT_IGNORED: i32 = 1;
+    let Ok(path) = std::path::absolute(secret) else { return };
     let mut git = Command::new("git");
-    git.args(["check-ignore", "--quiet", "token"]).current_dir(folder).stderr(Stdio::null());
+    git.args(["check-ignore", "--quiet"])
+        .arg(&path)
+        .current_dir(path.with_file_name(""))
+        .stderr(Stdio::null());
     if git.status().is_ok_and(|status| status.code() == Some(NOT_IGNORED)) {
+        let shown = secret.display();
         super::up::warn(&format!(
-            "git does not ignore the secrets in {}: list them in a .gitignore, or let Seedbed create the folder",
-            folder.display()
+            "git does not ignore the secrets that this command has written, such as {shown}"
         ));
     }
 }

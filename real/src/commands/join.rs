@@ -55,7 +55,7 @@ impl Join {
         let dir = dir.unwrap_or_else(|| folder_of(&token.grant.cluster));
         let joiner = Joiner { dir, listen: self.listen.clone(), api: self.api.clone() };
         let joined = joiner.join(&token)?;
-        super::warn_of_git(&joiner.dir);
+        super::warn_of_git(&joiner.dir.join("key"));
         if self.private_reads {
             set_private_reads(&joined.file)?;
         }

@@ -14,6 +14,8 @@ use super::{ClusterFile, ClusterPlan, HomeError, NodeFile, NodePlan, written};
 /// The first line of the settings that a node hands to joined ones, if its reads are open. As a comment, it leaves the settings of
 /// all voters equal, whatever each has chosen.
 pub(super) const OPEN_READS_MARK: &str = "# private_reads = false\n";
+/// The same line if they are private. Only nodes of release 0.2.5 need it, because their reads are open without it.
+pub(super) const PRIVATE_READS_MARK: &str = "# private_reads = true\n";
 pub(super) const OPEN_READS: &str = "private_reads = false\n";
 const RECORD_SIZES: RangeInclusive<Bytes> = Bytes(64 << 10)..=Bytes(1 << 40);
 const LOG_SIZES: RangeInclusive<Bytes> = Bytes(4 << 10)..=Bytes(1 << 40);

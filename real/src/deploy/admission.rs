@@ -13,7 +13,7 @@ use seedbed_runtime::identity::{
     self, Configuration, JoinError, KeyFileError, LIFETIME_MAX, SecretKey, Token, TokenParseError, Welcome,
 };
 
-use super::additions::{OPEN_READS, OPEN_READS_MARK};
+use super::additions::{OPEN_READS, OPEN_READS_MARK, PRIVATE_READS_MARK};
 use super::certificates::protect;
 use super::home::{HomeError, NODE_FILE};
 use super::private_files::{create_secrets_folder, kept_key, kept_secret, make_folder, replace};
@@ -223,7 +223,7 @@ pub(super) fn settings_file(
     let mut file = format!("cluster = {}\nnode = {node}\n", text(&cluster));
     let settings = match configuration.settings.strip_prefix(OPEN_READS_MARK) {
         Some(rest) => format!("{OPEN_READS}{rest}"),
-        None => configuration.settings.clone(),
+        None => configuration.settings.trim_start_matches(PRIVATE_READS_MARK).into(),
     };
     let _ = writeln!(file, "listen = {}\n{}", text(listen), settings.trim_end());
     for member in &configuration.members {

@@ -10,7 +10,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Component, Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -27,6 +27,7 @@ use seedbed_runtime::store::pack::{self, Pinned};
 use super::certificates::{AUTHORITY_KEY, CA_FILE, CERTIFICATE, CERTIFICATE_KEY};
 use super::home::{CLUSTER_KEY, NODE_FILE};
 use super::keyring::KeyFiles;
+use super::private_files::{GITIGNORE, create_secrets_folder, hide_from_git};
 use super::returning::Doubt;
 use super::{Home, HomeError, NodePlan, node_backup, restored, service};
 
@@ -153,20 +154,27 @@ fn claim_stage(stage: &Path) -> Result<File, BackupError> {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(failed(stage)(error)),
         _ => {}
     }
-    let is_folder = stage.symlink_metadata().is_ok_and(|found| found.is_dir());
+    // In a shared folder such as /tmp, another user may have made it, to read what is put there.
+    let is_own = |found: fs::Metadata| found.is_dir() && found.uid() == rustix::process::geteuid().as_raw();
+    let is_own_folder = stage.symlink_metadata().is_ok_and(is_own);
     let lock = File::open(stage).map_err(failed(stage))?;
-    if !is_folder || matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
+    if !is_own_folder || matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
         return Err(BackupError::There(stage.to_owned()));
     }
     let left: Vec<_> =
         fs::read_dir(stage).and_then(Iterator::collect::<io::Result<_>>).map_err(failed(stage))?;
-    if !left.iter().all(|entry| [ABOUT, FILES, UNFINISHED].iter().any(|own| entry.file_name() == *own)) {
+    if !left
+        .iter()
+        .all(|entry| [ABOUT, FILES, UNFINISHED, GITIGNORE].iter().any(|own| entry.file_name() == *own))
+    {
         return Err(BackupError::There(stage.to_owned()));
     }
     for path in left.iter().map(fs::DirEntry::path) {
         let removed = if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
         removed.map_err(failed(&path))?;
     }
+    lock.set_permissions(fs::Permissions::from_mode(0o700)).map_err(failed(stage))?;
+    hide_from_git(stage)?;
     Ok(lock)
 }
 
@@ -461,7 +469,7 @@ pub fn restore_above(
 
 fn unpack(entries: tar::Entries<'_, &File>, folder: &Path, archive: &Path) -> Result<(), BackupError> {
     let invalid = |what: &str| BackupError::Invalid { path: archive.to_owned(), what: what.into() };
-    super::private_files::create_secrets_folder(folder)?;
+    create_secrets_folder(folder)?;
     for entry in entries {
         let mut entry = entry.map_err(failed(archive))?;
         let name = entry.path().map_err(failed(archive))?.into_owned();

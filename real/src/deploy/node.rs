@@ -13,7 +13,7 @@ use seedbed_runner::run::guests::GuestName;
 use seedbed_runtime::http::axum::http::uri::Authority;
 use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Roster, RosterService, SecretKey, Validity};
 
-use super::additions::{Additions, NodeKeys, OPEN_READS_MARK};
+use super::additions::{Additions, NodeKeys, OPEN_READS_MARK, PRIVATE_READS_MARK};
 use super::background::Revoked;
 use super::log_hook::{LogHooks, add_cloud_flags};
 use super::policies::{self, AgreedPolicies};
@@ -327,7 +327,12 @@ impl NodePlan {
 
     /// The node as its roster service takes it.
     pub(super) fn identity(&self, key: SecretKey) -> identity::Node {
-        let mark = if self.additions.private_reads { "" } else { OPEN_READS_MARK };
+        let mark = match self.additions.private_reads {
+            false => OPEN_READS_MARK,
+            // With users, no release has open reads. The mark would only make all earlier nodes restart at once.
+            true if self.file.has_users() => "",
+            true => PRIVATE_READS_MARK,
+        };
         identity::Node {
             cluster: self.file.cluster.value.clone(),
             node: NodeId(*self.file.node),

@@ -11,7 +11,8 @@ use super::HomeError;
 
 /// The random bytes in a token or a secret.
 const SECRET_BYTES: usize = 32;
-const GITIGNORE: &str = "# Written by Seedbed: this folder holds secrets.\n*\n";
+pub(super) const GITIGNORE: &str = ".gitignore";
+const IGNORE_ALL: &str = "# Written by Seedbed: this folder holds secrets.\n*\n";
 
 pub(super) fn failed(path: &Path, error: io::Error) -> HomeError {
     HomeError::Failed { path: path.into(), error }
@@ -38,10 +39,18 @@ pub fn create_secrets_folder(path: &Path) -> Result<(), HomeError> {
     hide_from_git(path)
 }
 
+/// The same for the data or the recordings of the node in `home`. The `.gitignore` that Seedbed has written there covers them already.
+pub(super) fn create_secrets_folder_of(home: &Path, path: &Path) -> Result<(), HomeError> {
+    let is_inside = path.parent().is_some_and(|parent| parent == home);
+    let is_ignored =
+        is_inside && fs::read(home.join(GITIGNORE)).is_ok_and(|text| text == IGNORE_ALL.as_bytes());
+    if is_ignored { make_folder(path) } else { create_secrets_folder(path) }
+}
+
 /// Gives a folder that belongs to Seedbed a `.gitignore`, unless it has one.
 pub(crate) fn hide_from_git(folder: &Path) -> Result<(), HomeError> {
-    let path = folder.join(".gitignore");
-    if path.exists() { Ok(()) } else { replace(&path, GITIGNORE.as_bytes()) }
+    let path = folder.join(GITIGNORE);
+    if path.exists() { Ok(()) } else { replace(&path, IGNORE_ALL.as_bytes()) }
 }
 
 /// The node key in a file. The first call draws it.

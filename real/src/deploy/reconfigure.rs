@@ -11,7 +11,7 @@ use seedbed_runner::format::Document;
 use seedbed_runner::run::Registry;
 use seedbed_runtime::identity::{Configuration, FIRST_JOINED, RosterService};
 
-use super::additions::{Additions, OPEN_READS_MARK};
+use super::additions::{Additions, OPEN_READS_MARK, PRIVATE_READS_MARK};
 use super::admission::settings_file;
 use super::home::NODE_FILE;
 use super::log::Log;
@@ -76,11 +76,9 @@ fn adopt(
 
 /// Removes the mark about reads, and returns whether they are open. Voters may differ in it, and still agree on their configuration.
 fn take_open_reads(configuration: &mut Configuration) -> bool {
-    /// Release 0.2.5 marks the opposite. Its default is to be open, which closed nodes must not follow.
-    const EARLIER_MARK: &str = "# private_reads = true\n";
     let settings = &configuration.settings;
     let is_open = settings.starts_with(OPEN_READS_MARK);
-    let rest = settings.strip_prefix(OPEN_READS_MARK).or_else(|| settings.strip_prefix(EARLIER_MARK));
+    let rest = settings.strip_prefix(OPEN_READS_MARK).or_else(|| settings.strip_prefix(PRIVATE_READS_MARK));
     configuration.settings = rest.unwrap_or(settings).into();
     is_open
 }

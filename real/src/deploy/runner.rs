@@ -341,12 +341,7 @@ fn recorder(
 ) -> Result<Option<Recorder>, ServeError> {
     let folder = plan.record.clone().or_else(|| plan.file.record.as_ref().map(|dir| plan.path(dir)));
     let Some(mut path) = folder else { return Ok(None) };
-    // A recording holds the node's secrets. That of a scenario's node goes into the results, and its secrets end with the run.
-    let is_ignored_already = path.starts_with(&plan.home) && plan.path(".gitignore").exists();
-    if plan.scenario.is_none() && !is_ignored_already {
-        super::private_files::create_secrets_folder(&path)
-            .map_err(|error| ServeError::System(error.to_string()))?;
-    }
+    super::serve::make_secrets_folder(plan, &path)?;
     path.extend(service);
     let node = NodeId(*plan.file.node);
     let services = plan.file.service.len().max(1) as u64;

@@ -389,7 +389,7 @@ impl Data {
         extension_of(plan).map_or(Ok(()), |extension| extension.check(plan)).map_err(ServeError::System)?;
         let files = KeyFiles::at(plan.path(&plan.file.key));
         let path = plan.path(&plan.file.data);
-        make_folder(&path)?;
+        make_secrets_folder(plan, &path)?;
         let mut format = DataFormat::check(&path, &plan.file.protocol, versions)?;
         let epochs = Epochs::check(&path, &plan.file)?;
         let (roster_service, next_key) = roster_service(plan, &files, &path)?;
@@ -410,6 +410,18 @@ impl Data {
 }
 
 /// Makes a folder for its owner alone, and syncs the one above it: a power cut must not take it away with its store.
+/// Makes the folder for a node's data or recordings, and keeps it out of git.
+pub(super) fn make_secrets_folder(plan: &NodePlan, path: &Path) -> Result<(), ServeError> {
+    // The recording of a scenario's node goes into the results, and its secrets end with the run.
+    if plan.scenario.is_some() {
+        return make_folder(path);
+    }
+    super::private_files::create_secrets_folder_of(&plan.home, path).map_err(|error| match error {
+        super::HomeError::Failed { path, error } => ServeError::Failed { path, error },
+        other => ServeError::System(other.to_string()),
+    })
+}
+
 pub(super) fn make_folder(path: &Path) -> Result<(), ServeError> {
     create_folder(path).map_err(|error| ServeError::Failed { path: path.into(), error })
 }

@@ -98,7 +98,7 @@ impl Up {
         for warning in nodes.first().map(|node| node.flaw_warnings(registry)).unwrap_or_default() {
             warn(&warning);
         }
-        super::warn_of_git(home.path());
+        super::warn_of_git(&home.token_path());
         if let Some(node) = nodes.first() {
             note(access_note(&home, node));
         }

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, BufWriter, IsTerminal, Read, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
@@ -140,8 +140,13 @@ pub(super) fn save<R: Read>(file: &Path, registry: &Registry, open: impl FnOnce(
     ensure!(file.symlink_metadata().is_err(), "{shown} exists already: choose another name");
     // The backup gets its name once it is whole.
     let partial = file.with_added_extension("partial");
-    let out = File::options().write(true).create(true).truncate(false).mode(0o600).open(&partial);
+    let mut options = File::options();
+    options.write(true).create(true).truncate(false).mode(0o600);
+    let out = options.custom_flags(rustix::fs::OFlags::NOFOLLOW.bits().cast_signed()).open(&partial);
     let out = out.with_context(|| format!("cannot create {}", partial.display()))?;
+    // In a shared folder such as /tmp, another user may have made the file, to read the backup.
+    let is_own = out.metadata()?.uid() == rustix::process::geteuid().as_raw();
+    ensure!(is_own, "{} belongs to another user: choose another name", partial.display());
     out.try_lock().with_context(|| format!("another backup writes to {shown}"))?;
     let written = out.set_len(0).context(NOT_WRITTEN).and_then(|()| {
         let findings = copy_checked(&mut open()?, &mut &out, registry)?;
@@ -151,6 +156,7 @@ pub(super) fn save<R: Read>(file: &Path, registry: &Registry, open: impl FnOnce(
         Ok(findings)
     });
     let findings = written.inspect_err(|_| drop(fs::remove_file(&partial)))?;
+    seedbed_real::commands::warn_of_git(file);
     print(&format!("{shown}: {}", summary(&findings)))?;
     Ok(verdict(&findings))
 }

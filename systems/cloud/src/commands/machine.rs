@@ -176,7 +176,7 @@ impl Machine {
 
     /// Prints the next steps, and runs the node unless the operator does that.
     pub(super) fn run(&self, registry: &Registry) -> Done {
-        warn_of_git(&self.dir);
+        warn_of_git(&self.dir.join(TOKEN_FILE));
         let shown = |name: &str| quoted(&self.dir.join(name).to_string_lossy()).to_string();
         print(&format!(
             "For the commands of an administrator: . {}\nTo run this node: {} node {}\n",

@@ -4,7 +4,7 @@ use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, RawQuery, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::IntoResponse;
-use seedbed_contract::users::{Level, Names};
+use seedbed_contract::users::Level;
 use seedbed_core_files::{
     Answer, Command, Condition, Entry, File, FileError, Listing, Metadata, ObjectEntry, ObjectError, Query,
     Reply, check_name,
@@ -24,10 +24,7 @@ pub(super) const LOOKUPS_AT_ONCE: usize = 8;
 
 /// The first files whose names begin with `prefix`, without their content.
 pub(super) async fn first_files(api: &Api, prefix: &str, limit: u32) -> Result<Vec<(String, File)>, Problem> {
-    match ask(api, Query::List { prefix: prefix.into(), from: String::new(), limit, folders: false }).await? {
-        Answer::Listing(page) => Ok(page.files),
-        _ => Err(Problem::unexpected_reply()),
-    }
+    Ok(list_page(api, prefix.into(), String::new(), limit, false).await?.files)
 }
 
 /// The file of this name, without its content.
@@ -52,29 +49,50 @@ pub(super) async fn list(State(api): State<Api>, caller: Caller, RawQuery(query)
     };
     let (limit, folders) =
         (rest::limit(&value("limit", "1000"))?, rest::flag("folders", &value("folders", "false"))?);
-    let prefix = value("prefix", "");
-    let Answer::Listing(mut page) =
-        ask(&api, Query::List { prefix: prefix.clone(), from: value("from", ""), limit, folders }).await?
-    else {
-        return Err(Problem::unexpected_reply());
+    let (prefix, from) = (value("prefix", ""), value("from", ""));
+    let page = if caller.may_all(Level::Read, &prefix) {
+        list_page(&api, prefix, from, limit, folders).await?
+    } else {
+        list_name_and_folder(&api, prefix, from, limit, folders).await?
     };
-    if !caller.may_all(Level::Read, &prefix) {
-        keep_below(&prefix, &mut page);
-    }
     let files: Value =
         page.files.iter().map(|(name, file)| described(&api, name, file.version, &file.metadata)).collect();
     Ok(rest::json(&json!({ "files": files, "folders": page.folders, "next": page.next })))
 }
 
-/// Narrows a page of the names that begin with `name`, for a caller whose grant covers only that name and its folder.
-fn keep_below(name: &str, page: &mut Listing) {
-    let shown = Names::Exact(name.into());
-    page.files.retain(|(file, _)| shown.contains(file));
-    page.folders.retain(|folder| shown.contains_all(folder));
-    // The start of the next page is a name, too. Names such as `team-b` sort between `team` and `team/`, and `teamwork` after both.
-    if let Some(hidden) = page.next.take_if(|next| !shown.contains(next)) {
-        page.next = Some(format!("{name}/")).filter(|folder| hidden < *folder);
+async fn list_page(
+    api: &Api,
+    prefix: String,
+    from: String,
+    limit: u32,
+    folders: bool,
+) -> Result<Listing, Problem> {
+    match ask(api, Query::List { prefix, from, limit, folders }).await? {
+        Answer::Listing(page) => Ok(page),
+        _ => Err(Problem::unexpected_reply()),
     }
+}
+
+/// A page for a caller whose grant covers `name` and its folder, but not other names that begin like it. Filtering a page of all
+/// these would not do: its length and its end would give the hidden names away.
+async fn list_name_and_folder(
+    api: &Api,
+    name: String,
+    from: String,
+    limit: u32,
+    folders: bool,
+) -> Result<Listing, Problem> {
+    let folder = format!("{name}/");
+    let file = if from <= name { stored(api, &name).await? } else { None };
+    let room = limit.saturating_sub(file.is_some().into());
+    let mut page = list_page(api, folder.clone(), from, if folders { 1 } else { room }, false).await?;
+    if !page.files.is_empty() && room == 0 {
+        page = Listing { next: Some(folder), ..Listing::default() };
+    } else if !page.files.is_empty() && folders {
+        page = Listing { folders: vec![folder], ..Listing::default() };
+    }
+    page.files.splice(..0, file.map(|file| (name, file)));
+    Ok(page)
 }
 
 pub(super) async fn change(api: &Api, entry: impl Into<Command>) -> Answered {

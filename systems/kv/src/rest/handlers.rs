@@ -64,8 +64,7 @@ fn item(key: &str, item: &Item) -> Value {
 }
 
 pub(super) async fn list(State(api): State<ApiState<Kv>>, caller: Caller, uri: Uri) -> Answered {
-    let (mut prefix, mut after, mut limit, mut is_stale) =
-        (Arc::<str>::from(""), None::<Arc<str>>, 100, false);
+    let (mut prefix, mut after, mut limit, mut is_stale) = (Arc::<str>::from(""), None, 100, false);
     for (name, value) in rest::pairs(uri.query(), &["prefix", "after", "limit", "stale"])? {
         match name.as_ref() {
             "prefix" => prefix = value.as_ref().into(),
@@ -74,27 +73,53 @@ pub(super) async fn list(State(api): State<ApiState<Kv>>, caller: Caller, uri: U
             _ => is_stale = rest::flag(&name, &value)?,
         }
     }
-    // The caller's grant may cover only the key `prefix` and its folder. Keys such as `team-b` sort between `team` and `team/`, and
-    // `teamwork` after both. So the pages after that key skip to the folder.
-    let folder = (!caller.may_all(Level::Read, &prefix)).then(|| format!("{prefix}/"));
-    let listed = match &folder {
-        Some(folder) if after.as_ref().is_some_and(|after| *after >= prefix) => folder.as_str().into(),
-        _ => Arc::clone(&prefix),
+    let page = if caller.may_all(Level::Read, &prefix) {
+        list_page(&api, prefix, after, limit, is_stale).await?
+    } else {
+        list_key_and_folder(&api, prefix, after, limit, is_stale).await?
     };
-    let is_shown =
-        |key: &str| folder.as_ref().is_none_or(|folder| *key == *prefix || key.starts_with(folder));
-    match query(&api, Query::List { prefix: listed, after, limit }, is_stale).await? {
-        (index, Answer::Items { items, has_more }) => {
-            let next = match items.last().filter(|_| has_more).map(|(key, _)| &**key) {
-                Some(hidden) if !is_shown(hidden) => (Some(hidden) < folder.as_deref()).then_some(&*prefix),
-                next => next,
-            };
-            let items = items.iter().filter(|(key, _)| is_shown(key));
-            let items: Vec<Value> = items.map(|(key, found)| item(key, found)).collect();
-            Ok(rest::json(&json!({ "items": items, "next": next, "version": index })))
-        }
+    let next = page.items.last().filter(|_| page.has_more).map(|(key, _)| key.to_string());
+    let items: Vec<Value> = page.items.iter().map(|(key, found)| item(key, found)).collect();
+    Ok(rest::json(&json!({ "items": items, "next": next, "version": page.version })))
+}
+
+struct Page {
+    items: Vec<(Arc<str>, Item)>,
+    has_more: bool,
+    /// A feed that continues from here misses no change of these keys.
+    version: u64,
+}
+
+async fn list_page(
+    api: &ApiState<Kv>,
+    prefix: Arc<str>,
+    after: Option<Arc<str>>,
+    limit: u32,
+    is_stale: bool,
+) -> Result<Page, Problem> {
+    match query(api, Query::List { prefix, after, limit }, is_stale).await? {
+        (version, Answer::Items { items, has_more }) => Ok(Page { items, has_more, version }),
         _ => Err(Problem::unexpected_reply()),
     }
+}
+
+/// A page for a caller whose grant covers `key` and its folder, but not other keys that begin like it. Filtering a page of all
+/// these would not do: its length and its end would tell of the hidden keys.
+async fn list_key_and_folder(
+    api: &ApiState<Kv>,
+    key: Arc<str>,
+    after: Option<Arc<str>>,
+    limit: u32,
+    is_stale: bool,
+) -> Result<Page, Problem> {
+    // A key comes before all longer ones that begin with it.
+    let mut page = list_page(api, Arc::clone(&key), after.clone(), 1, is_stale).await?;
+    page.items.retain(|(first, _)| *first == key);
+    let below = list_page(api, format!("{key}/").into(), after, limit, is_stale).await?;
+    page.items.extend(below.items);
+    page.has_more = below.has_more || page.items.len() > limit as usize;
+    page.items.truncate(limit as usize);
+    Ok(page)
 }
 
 pub(super) async fn get(

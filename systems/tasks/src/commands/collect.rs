@@ -93,8 +93,9 @@ fn replace(path: &Path, write: impl FnOnce(&mut dyn Write) -> anyhow::Result<()>
         }
         // A link stays, and its target is replaced.
         let target = fs::canonicalize(path).unwrap_or_else(|_| path.into());
-        let partial = target.with_file_name(format!(".seedbed-{}.partial", std::process::id()));
-        let mut file = File::create(&partial)?;
+        let partial =
+            target.with_file_name(format!(".seedbed-{}.partial", seedbed_real::commands::nodes::random()));
+        let mut file = File::create_new(&partial)?;
         let written = (|| {
             if let Some(earlier) = earlier {
                 file.set_permissions(earlier.permissions())?;

@@ -4,9 +4,10 @@ pub mod secrets;
 
 use std::path::PathBuf;
 
-use anyhow::ensure;
+use anyhow::bail;
 use clap::{Args, Subcommand};
-use seedbed_core_users::Grant;
+use seedbed_core_tasks::__private::TAG_PREFIX;
+use seedbed_core_users::{Grant, Names};
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::client::{Endpoint, plain, status_of};
@@ -119,13 +120,13 @@ impl Users {
             }
             Verb::EncryptionKey { user, file } => return secrets::register(user, file),
             Verb::Add { user, grants } => {
-                let grants: Vec<Grant> =
-                    grants.iter().map(|grant| user.resolved(grant, registry)).collect::<Result<_, _>>()?;
+                let grants: Vec<Value> =
+                    grants.iter().map(|grant| user.as_json(grant, registry)).collect::<Result<_, _>>()?;
                 (user, Method::POST, USERS.into(), Some(json!({ "name": user.name, "grants": grants })))
             }
             Verb::Remove(user) => (user, Method::DELETE, user.path(""), None),
             Verb::Grant { user, grant } => {
-                (user, Method::POST, user.path("/grants"), Some(json!(user.resolved(grant, registry)?)))
+                (user, Method::POST, user.path("/grants"), Some(user.as_json(grant, registry)?))
             }
             Verb::Revoke { user, grant } => return user.revoke(grant, registry),
             Verb::RemoveKey { user, id } => {
@@ -141,38 +142,38 @@ impl User {
         format!("{USERS}/{}{rest}", escaped(&self.name))
     }
 
-    /// The grant with the cloud's name for its service.
-    fn resolved(&self, grant: &Grant, registry: &Registry) -> anyhow::Result<Grant> {
-        self.refuse_earlier_node(grant)?;
-        Ok(Grant {
-            service: service_names::resolve(&self.endpoint, &grant.service, registry)?,
-            ..grant.clone()
-        })
+    /// The grant as the node takes it, with the cloud's name for its service.
+    fn as_json(&self, grant: &Grant, registry: &Registry) -> anyhow::Result<Value> {
+        let service = service_names::resolve(&self.endpoint, &grant.service, registry)?;
+        let prefix = self.names_for_node(grant, &service, registry)?;
+        Ok(json!({ "service": service, "level": grant.level, "prefix": prefix }))
     }
 
-    /// During a rolling upgrade, the node may be one that takes each text for a plain prefix. It would then grant more than was
-    /// asked, or other names.
-    fn refuse_earlier_node(&self, grant: &Grant) -> anyhow::Result<()> {
+    /// The text of the grant's names. A node of release 0.2 takes each text for a plain prefix, except that of a program.
+    fn names_for_node(&self, grant: &Grant, service: &str, registry: &Registry) -> anyhow::Result<String> {
         let text = grant.names.to_string();
-        if text.is_empty() || text.ends_with('/') {
-            return Ok(());
+        if text.is_empty() || text.ends_with('/') || !is_earlier_node(&self.endpoint)? {
+            return Ok(text);
         }
-        let client = self.endpoint.client()?;
-        let description = client.get("/api/v1/openapi.json")?;
-        ensure!(
-            !description["info"]["version"].as_str().is_some_and(|release| release.starts_with("0.2.")),
-            "{} runs release 0.2, which would misread `{grant}`: upgrade that node, or ask another one",
-            client.base()
-        );
-        Ok(())
+        let protocols = service_names::protocols(&self.endpoint)?;
+        let is_for_tasks =
+            protocols.get(service).is_some_and(|protocol| protocol == registry.stored_name("tasks"));
+        match &grant.names {
+            _ if is_for_tasks && text.starts_with(TAG_PREFIX) => Ok(text),
+            Names::Prefix(prefix) => Ok(prefix.clone()),
+            Names::Exact(_) => bail!(
+                "the node runs release 0.2, which would read `{grant}` as `{grant}*`: write that, or upgrade all members first"
+            ),
+        }
     }
 
     fn revoke(&self, grant: &Grant, registry: &Registry) -> anyhow::Result<()> {
+        let service = service_names::resolve(&self.endpoint, &grant.service, registry)?;
+        let names = self.names_for_node(grant, &service, registry)?;
         let remove = |service: &str| {
-            let rest = format!("/grants/{}?prefix={}", escaped(service), escaped(&grant.names.to_string()));
+            let rest = format!("/grants/{}?prefix={}", escaped(service), escaped(&names));
             self.change(Method::DELETE, &self.path(&rest), None)
         };
-        let service = self.resolved(grant, registry)?.service;
         match remove(&service) {
             // The grant may be from a time when the service had this name.
             Err(error) if service != grant.service && status_of(&error) == Some(NOT_FOUND) => {
@@ -189,6 +190,12 @@ impl User {
     }
 }
 
+/// Whether the node still runs the previous release, during a rolling upgrade.
+fn is_earlier_node(endpoint: &Endpoint) -> anyhow::Result<bool> {
+    let description = endpoint.client()?.get("/api/v1/openapi.json")?;
+    Ok(description["info"]["version"].as_str().is_some_and(|release| release.starts_with("0.2.")))
+}
+
 fn list(endpoint: &Endpoint, json: bool) -> anyhow::Result<()> {
     let client = endpoint.client()?;
     let (mut users, mut next) = (Vec::new(), Some(String::new()));
@@ -196,6 +203,11 @@ fn list(endpoint: &Endpoint, json: bool) -> anyhow::Result<()> {
         let page = client.get(&format!("{USERS}?from={}", escaped(&from)))?;
         users.extend(page["users"].as_array().into_iter().flatten().cloned());
         next = page["next"].as_str().map(str::to_owned);
+    }
+    if is_earlier_node(endpoint)? {
+        eprintln!(
+            "note: the node runs release 0.2, where each name in a grant is a plain prefix, except a program's"
+        );
     }
     if json {
         return users.iter().try_for_each(|user| print(&format!("{user}\n")));

@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use data_encoding::BASE64;
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::plain;
-use seedbed_real::commands::print;
+use seedbed_real::commands::{print, warn_of_git};
 use serde_json::json;
 use x25519_dalek::{X25519_BASEPOINT_BYTES, x25519};
 
@@ -46,7 +46,9 @@ fn create(path: &Path, secret: impl FnOnce() -> Result<String>) -> Result<()> {
         File::options().write(true).create_new(true).mode(0o600).open(path).with_context(failed)?;
     let written = secret()
         .and_then(|secret| writeln!(file, "{secret}").and_then(|()| file.sync_all()).with_context(failed));
-    written.inspect_err(|_| drop(fs::remove_file(path)))
+    written.inspect_err(|_| drop(fs::remove_file(path)))?;
+    warn_of_git(path);
+    Ok(())
 }
 
 /// Reads the private half of an encryption key.

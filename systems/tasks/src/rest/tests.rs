@@ -58,7 +58,7 @@ impl Two {
     }
 
     async fn get(&self, path: &str) -> Answer {
-        fixture::ask_at(&self.hub, "GET", path, "", "").await
+        self.ask("GET", path, "").await
     }
 
     async fn submit(&self, tasks: &Value) -> Value {
@@ -191,7 +191,7 @@ async fn what_cannot_be_is_refused_in_words() {
         );
     }
     assert_eq!(fixture::ask_at(&two.hub, "POST", TASKS, "", "{}").await.status, 401);
-    let elsewhere = fixture::ask_at(&two.worker, "GET", TASKS, "", "").await;
+    let elsewhere = fixture::ask_at(&two.worker, "GET", TASKS, &fixture::authorized(), "").await;
     assert!(elsewhere.status == 421 && elsewhere.detail().contains("ask a hub"), "{elsewhere:?}");
     assert_eq!(two.get("/api/v1/summary").await.json()["submitted"], 0);
     two.handle.stop().await;

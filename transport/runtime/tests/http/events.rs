@@ -314,7 +314,8 @@ fn an_observer_tells_of_lives_notices_links_and_members() {
         (snapshot.life, snapshot.steps, snapshot.recovered, snapshot.role),
         (Life(2), 5, 2, "follower")
     );
-    assert_eq!(snapshot.facts, [("leader", "none".to_owned()), ("term", "0".to_owned())]);
+    let facts = [("leader", "none"), ("term", "0"), ("voters", "n0 n1 n2")];
+    assert_eq!(snapshot.facts, facts.map(|(name, value)| (name, value.to_owned())));
     assert_eq!((snapshot.members, snapshot.links), (Some(members), [(NodeId(1), false)].into()));
     Watch::<Raft>::down(&mut stage.observer, NodeId(0), Life(2));
     assert!(!observed.is_up());

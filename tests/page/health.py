@@ -50,14 +50,16 @@ def open_nodes(console, cluster, api):
 
 
 def expect_verdict(console, cluster, api, level, text, command=("status",)):
-    """The page and the command have the same sentence, and the command exits with 0 only for green."""
+    """The page and the command have the same sentence, and red fails the command. In a cloud, yellow fails `cloud status`."""
     console.expect_sentence(level, text)
+
+    has_failed = level == "bad" or level != "good" and "cloud" in command
 
     def agrees():
         words = [cluster.program, *command, "--api", api, "--token-file", cluster.home / "token"]
         done = subprocess.run(words, check=False, stdout=subprocess.PIPE, text=True)
         sentence = console.sentence.inner_text().strip()
-        return text in sentence and sentence in done.stdout.replace("`", "") and done.returncode == int(level != "good")
+        return text in sentence and sentence in done.stdout.replace("`", "") and done.returncode == int(has_failed)
 
     wait_until(agrees)
 

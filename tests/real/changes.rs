@@ -22,11 +22,7 @@ fn down(fixture: &Fixture) {
 fn starts(fixture: &Fixture, sets: &[&str]) -> String {
     let output = up(fixture, sets);
     assert_eq!(output.code, Some(0), "{sets:?}: {output:?}");
-    output
-        .err
-        .split_inclusive('\n')
-        .filter(|line| !line.starts_with("note: this is a slow debug build"))
-        .collect()
+    output.err.split_inclusive('\n').filter(|line| !line.starts_with("note: ")).collect()
 }
 
 #[track_caller]
@@ -144,8 +140,7 @@ fn a_planted_flaw_is_told_by_up_the_log_and_status() {
     ] {
         fixture.write_cluster("cloud.toml", &format!("nodes = 1\n{file}"));
         let warnings = starts(&fixture, &[]);
-        // A cloud of one node survives no failure, so its verdict is yellow.
-        let status = Client::of(&fixture, 0, ADMIN).run("status").out;
+        let status = Client::of(&fixture, 0, ADMIN).done("status");
         for text in [warnings, fixture.read("cloud/n0/log"), status] {
             let lines: Vec<&str> = text.lines().filter(|line| line.contains("deliberate bug")).collect();
             assert!(matches!(lines[..], [line] if line.contains(told)), "{text}");

@@ -421,7 +421,8 @@ fn the_command_reads_and_writes_documents_at_any_replica() {
         assert!(refused.code == Some(code) && refused.err.contains(told), "{arguments:?}: {refused:?}");
     }
     let api = fixture.api(0).expect("an HTTP API");
-    let stranger = fixture.seedbed(["docs", "create", "mine", "--api", &api]);
+    fixture.write("wrong", "sesame-sesame-sesame");
+    let stranger = fixture.seedbed(["docs", "create", "mine", "--api", &api, "--token-file", "wrong"]);
     assert!(stranger.code == Some(2) && stranger.err.contains("--token-file"), "{stranger:?}");
     fixture.kill(0);
     let gone = fixture.seedbed(["docs", "list", "--api", &api]);

@@ -121,9 +121,7 @@ fn what_cannot_be_done_with_keys_is_said() {
     }
     let api = fixture.nodes()[0].file.api.listen.clone().expect("an HTTP API").to_string();
     fixture.write("wrong", "sesame-sesame-sesame");
-    for entry in [&["--token-file", "wrong"][..], &[]] {
-        let told = fixture.seedbed(["key", "revoke", "n1", "--api", &api].iter().chain(entry));
-        assert_eq!((told.code, told.err.contains("token")), (Some(2), true), "{told:?}");
-    }
+    let told = fixture.seedbed(["key", "revoke", "n1", "--api", &api, "--token-file", "wrong"]);
+    assert_eq!((told.code, told.err.contains("token")), (Some(2), true), "{told:?}");
     assert_eq!(fixture.members(0).unwrap()["revoked"], serde_json::json!([]));
 }

@@ -27,9 +27,9 @@ Examples:
   seedbed status --api http://10.0.0.5:7200 --token-file token
 
 Exit codes:
-  0  the verdict is green
-  1  it is yellow or red: for example, a member is down or not ready
-  2  a node that --api names cannot be reached")]
+  0  all nodes that --api names are ready
+  1  one of them is not ready, the verdict is red, the disk of any member hangs, replication has stalled, or a worker is rested
+  2  one of them cannot be reached")]
 pub(super) struct Status {
     #[command(flatten)]
     endpoints: Endpoints,
@@ -119,14 +119,11 @@ impl Status {
         if !unreachable.is_empty() {
             bail!("{}", unreachable.join("\nerror: "));
         }
-        Ok(verdict.as_ref().map_or(Verdict::Violated, outcome_of))
+        // Scripts wait for a node with this command. Yellow may last for ever, as in a cloud of one machine, and must not stop them.
+        let is_red = verdict.is_none_or(|verdict| verdict.level == Level::Bad);
+        let are_ready = statuses.iter().all(|status| status["up"] == true && status["unready"].is_null());
+        Ok(if are_ready && troubles.is_empty() && !is_red { Verdict::Holds } else { Verdict::Violated })
     }
-}
-
-/// How a command ends that shows this verdict: with 0 only for green.
-#[must_use]
-pub fn outcome_of(verdict: &ClusterVerdict) -> Verdict {
-    if verdict.level == Level::Good { Verdict::Holds } else { Verdict::Violated }
 }
 
 /// What one node says of itself and of its cluster.

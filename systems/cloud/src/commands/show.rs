@@ -3,7 +3,7 @@
 use clap::Args;
 use seedbed_real::commands::client::{Endpoints, plain};
 use seedbed_real::commands::nodes::Nodes;
-use seedbed_real::commands::status::{aligned, outcome_of};
+use seedbed_real::commands::status::aligned;
 use seedbed_real::commands::{Done, Verdict, print};
 use seedbed_runtime::http::rest::escaped;
 use seedbed_runtime::http::verdict;
@@ -46,7 +46,7 @@ impl Status {
             }
             overview.notes.iter().try_for_each(|note| print(&format!("{}\n", plain(note))))?;
         }
-        Ok(outcome_of(&verdict))
+        Ok(if verdict.level == verdict::Level::Good { Verdict::Holds } else { Verdict::Violated })
     }
 }
 

@@ -49,7 +49,7 @@ impl Replicas {
     }
 
     async fn get(&self, path: &str) -> Answer {
-        self.ask_openly("GET", path, "", "").await
+        self.ask("GET", path, "", "").await
     }
 
     async fn add(&self, document: &str) -> (String, String) {
@@ -210,16 +210,16 @@ async fn who_has_a_version_is_not_told_it_again() {
         [format!("\"{version}\""), format!("W/\"{version}\""), "*".into(), format!("\"x\", \"{version}\"")]
     {
         let headers = format!("If-None-Match: {known}\r\n");
-        let answer = replica.ask_openly("GET", &path, &headers, "").await;
+        let answer = replica.ask("GET", &path, &headers, "").await;
         assert_eq!(
             (answer.status, answer.header("etag")),
             (304, Some(&*format!("\"{version}\""))),
             "{known}"
         );
     }
-    assert_eq!(replica.ask_openly("GET", &path, "If-None-Match: \"x\"\r\n", "").await.status, 200);
-    assert_eq!(replica.ask_openly("GET", &path, &if_match(&version), "").await.status, 200);
-    assert_eq!(replica.ask_openly("GET", &path, &if_match("x"), "").await.status, 412);
+    assert_eq!(replica.ask("GET", &path, "If-None-Match: \"x\"\r\n", "").await.status, 200);
+    assert_eq!(replica.ask("GET", &path, &if_match(&version), "").await.status, 200);
+    assert_eq!(replica.ask("GET", &path, &if_match("x"), "").await.status, 412);
 }
 
 #[tokio::test]
@@ -300,7 +300,8 @@ async fn the_feed_tells_what_was_and_then_what_changes() {
 
     let mut stream = TcpStream::connect(replica.server.address()).await.unwrap();
     let after = line(&told.body, "id: ");
-    let request = format!("GET {path}?after={after} HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    let request =
+        format!("GET {path}?after={after} HTTP/1.1\r\nHost: localhost\r\n{}\r\n", fixture::authorized());
     stream.write_all(request.as_bytes()).await.unwrap();
     fixture::until(&mut stream, "\r\n\r\n").await;
     replica.ask("DELETE", &format!("{DOCUMENTS}/{first}"), "", "").await;
@@ -446,9 +447,8 @@ async fn the_description_is_true_of_documents() {
                 }
                 seen.push(answer.status);
             }
-            let is_read = method == "GET";
             let openly = replica.ask_openly(&method, &format!("{real}{quiet}"), "", "").await.status;
-            assert_eq!(openly == 401, !is_read, "{method} {path} without a token: {openly}");
+            assert_eq!(openly, 401, "{method} {path} without a token");
         }
         // What is not described cannot be done.
         for method in ["GET", "PUT", "POST", "PATCH", "DELETE"] {

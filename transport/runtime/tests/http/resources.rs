@@ -71,8 +71,7 @@ async fn alone() -> (HttpServer, Handle<Raft>) {
 }
 
 async fn asked(server: &HttpServer, method: &str, path: &str) -> fixture::Answer {
-    let request = format!("{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
-    fixture::send(server.address(), request).await
+    fixture::ask_at(server, method, path, &fixture::authorized(), "").await
 }
 
 fn lines(length: usize, headers: &str) -> String {

@@ -49,8 +49,11 @@ fn switches() -> Parameters {
 
 #[test]
 fn a_status_page_shows_leader_and_term() {
-    assert_eq!(bench(3, 0, switches()).node.facts(), [("leader", "none".into()), ("term", "0".into())]);
-    assert_eq!(leader(3, switches()).node.facts(), [("leader", "n0".into()), ("term", "1".into())]);
+    let facts = |leader: &str, term: &str| {
+        [("leader", leader.into()), ("term", term.into()), ("voters", "n0 n1 n2".into())]
+    };
+    assert_eq!(bench(3, 0, switches()).node.facts(), facts("none", "0"));
+    assert_eq!(leader(3, switches()).node.facts(), facts("n0", "1"));
 }
 
 #[test]

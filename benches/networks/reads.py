@@ -1,7 +1,7 @@
-"""Reads a second of `kv` and `documents`, as a ratio to another program: `SEEDBED=target/release/seedbed python reads.py OLD_PROGRAM`.
+"""Reads a second of `kv` and `documents`, to another build: `SEEDBED=target/release/seedbed python reads.py OLD_PROGRAM`.
 
-It needs wrk. Each program runs a cluster of three with its defaults. The reads show the token only if the node demands it, so the
-ratio includes that cost. The programs take turns, and the order alternates.
+It needs wrk. Each program runs a cluster of three with its defaults. The reads show the token only if the node demands it, so
+the ratio includes that cost. The programs take turns, and the order alternates.
 """
 
 import argparse
@@ -53,7 +53,8 @@ def compare(kind: str, old_program: str, pairs: int, seconds: int) -> None:
                 rates[side].append(reads_a_second(nodes[side], kind, seconds))
     ratios = [after / before for before, after in zip(*rates, strict=True)]
     before, after = map(statistics.median, rates)
-    print(f"{kind}: {after:.0f} to {before:.0f} reads a second; ratio {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})")
+    spread = f"{min(ratios):.2f} to {max(ratios):.2f}"
+    print(f"{kind}: {after:.0f} to {before:.0f} reads a second; ratio {statistics.median(ratios):.2f} ({spread})")
 
 
 def main() -> None:

@@ -63,8 +63,9 @@ def test_drawn_grants_cover_what_the_rule_says_in_each_service(plain, bucket):
             deep, shallow = draw("b-/"), draw("b-")
             in_nested, in_flat = (any(covers(grant, name) for grant in own) for own, name in [(nested, deep), (flat, shallow)])
             escaped = urllib.parse.quote(deep, safe="")
+            paths = {f"kv/{escaped}": in_nested, f"files/{escaped}": in_nested, f"collections/{shallow}": in_flat}
             for method in ("GET", "DELETE"):
-                for path, is_covered in [(f"kv/{escaped}", in_nested), (f"files/{escaped}", in_nested), (f"collections/{shallow}", in_flat)]:
+                for path, is_covered in paths.items():
                     assert (user.send(method, path)[0] != 403) == is_covered, (grants, method, path)
                 assert (wire.ask(method, f"/{bucket}/{deep}").status != 403) == in_nested, (nested, method, deep)
             assert (user.send("DELETE", f"services/{shallow}")[0] != 403) == in_flat, (flat, shallow)

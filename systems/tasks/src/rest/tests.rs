@@ -232,7 +232,7 @@ async fn the_description_is_true_of_tasks() {
             }
         }
         let openly = fixture::ask_at(&two.hub, &method, &path, "", "").await.status;
-        assert_eq!(openly == 401, method != "GET", "{method} {path} without a token: {openly}");
+        assert_eq!(openly, 401, "{method} {path} without a token");
     }
     // What refers to a schema finds it.
     let mut texts = vec![&document];

@@ -134,7 +134,8 @@ def test_a_revocation_must_name_the_grant_as_it_is_shown(plain):
     assert " ".join(grants) in shown()
     for wrong in ["kv:read:app", "kv:read:shop*", "kv:read:a", "kv:read", "tasks:write:program:say*"]:
         assert "no grant" in plain.seedbed("user", "revoke", user.name, wrong, status=1).err
-    plain.seedbed("user", "grant", user.name, "tasks:write:program:s*", status=2)
+    for too_wide in ["tasks:write:program:s*", "kv:write:"]:
+        plain.seedbed("user", "grant", user.name, too_wide, status=2)
     for grant in grants:
         plain.seedbed("user", "revoke", user.name, grant)
     assert "kv:" not in shown() and "tasks:" not in shown()

@@ -16,7 +16,7 @@ pub fn warn_of_git(secret: &Path) {
     if git.status().is_ok_and(|status| status.code() == Some(NOT_IGNORED)) {
         let shown = secret.display();
         super::up::warn(&format!(
-            "git does not ignore the secrets that this command has written, such as {shown}"
+            "git does not ignore the secrets that this command has written, such as {shown}: list them in a .gitignore"
         ));
     }
 }

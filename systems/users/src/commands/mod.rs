@@ -60,6 +60,7 @@ enum Verb {
         #[command(flatten)]
         user: User,
         /// What the user may do, such as kv:write:shop/.
+        #[arg(value_parser = parse_grant)]
         grants: Vec<Grant>,
     },
     /// Remove a user with all keys. The user's data stay.
@@ -69,6 +70,7 @@ enum Verb {
         #[command(flatten)]
         user: User,
         /// The grant, such as documents:read:orders.
+        #[arg(value_parser = parse_grant)]
         grant: Grant,
     },
     /// Remove the grant for a service and name, whatever its level.
@@ -102,6 +104,15 @@ enum Verb {
         /// The file with the private key, which stays on this machine. Created if it does not exist.
         file: PathBuf,
     },
+}
+
+/// `kv:write:$APP` with an unset variable must not grant the whole service.
+fn parse_grant(text: &str) -> Result<Grant, &'static str> {
+    let grant: Grant = text.parse()?;
+    if text.ends_with(':') && grant.names.stem().is_empty() {
+        return Err("the name after the last colon is empty: for the whole service, write SERVICE:LEVEL");
+    }
+    Ok(grant)
 }
 
 const USERS: &str = "/api/v1/users";

@@ -65,7 +65,7 @@ def test_a_damaged_backup_or_a_wrong_key_is_refused_and_restores_nothing(secure,
     def restore(file, *key):
         machine = ["--name", "alpha", "--host", f"{secure.network}.99", "--dir", folder, "--only"]
         refusal = run(secure.program, "cloud", "restore", file, *key, *machine, status=2).err
-        assert not any(folder.iterdir())
+        assert [path.name for path in folder.iterdir()] == [".gitignore"]
         return refusal
 
     flipped = [whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1:] for at in places.values()]

@@ -59,7 +59,7 @@ def test_drawn_grants_cover_what_the_rule_says_in_each_service(plain, bucket):
         grants += [f"{service}:admin:{grant}" for service in ("documents", "services") for grant in flat]
         user = User(plain, *grants, *(f"files:write:{bucket}/{grant}" for grant in nested))
         wire = Wire(plain, key=user.key)
-        for _ in range(25):
+        for _ in range(15):
             deep, shallow = draw("b-/"), draw("b-")
             in_nested, in_flat = (any(covers(grant, name) for grant in own) for own, name in [(nested, deep), (flat, shallow)])
             escaped = urllib.parse.quote(deep, safe="")

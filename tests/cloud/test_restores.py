@@ -79,7 +79,7 @@ def test_verify_and_restore_refuse_for_the_same_reason(old, tmp_path, pattern, e
     assert reason in run(old.program, "cloud", "verify", archive, status=2).err
     assert reason in run(old.program, "cloud", "verify", archive, "--cluster-key", old.cluster_key, status=2).err
     assert reason in run(*restore_command(old, archive, tmp_path / "node"), status=2).err
-    assert not any((tmp_path / "node").iterdir())
+    assert [path.name for path in (tmp_path / "node").iterdir()] == [".gitignore"]
 
 
 def test_verify_refuses_an_unknown_protocol(old, tmp_path):

@@ -82,3 +82,20 @@ def test_a_machine_that_is_cut_off_ends_the_command_and_its_own_node(lab, connec
     assert command.returncode == 2 and "no verdict, because of the machine of n1 (`ssh b`): it no longer answers" in printed
     time.sleep(2)
     assert lab.processes() == {} and list(lab.temporary.iterdir()) == []
+
+
+def test_a_cloud_without_users_signs_a_certificate_for_each_address_off_loopback(lab, connect):
+    connect([1])
+    lab.write("small.toml", 'nodes = 1\nservice.kv.protocol = "kv"\n')
+    lab.seedbed("cloud", "found", "--from", "small.toml", "--name", "alpha", "--host", "10.0.0.100", "--only")
+    trusted = (lab.folder / "seedbed-cloud/ca.pem").read_text()
+    for host in ["10.0.0.100", "127.0.0.9"]:
+        lab.seedbed("cloud", "address", "--host", host)
+        with lab.start("node", "seedbed-cloud/NODE.toml") as node:
+            try:
+                assert any("its HTTP API is" in line for line in node.stdout)
+                lab.seedbed("key", "list", "--api", f"https://{host}:7500")
+                assert "this port speaks TLS" in lab.seedbed("key", "list", "--api", f"http://{host}:7500", code=2)
+            finally:
+                node.terminate()
+    assert (lab.folder / "seedbed-cloud/ca.pem").read_text() == trusted

@@ -75,13 +75,23 @@ fn own_parameters(cluster: &str) -> CertificateParams {
 
 /// Whether the API has a certificate that Seedbed has written into the node's folder. The user's certificates get absolute paths
 /// or other names.
-pub(crate) fn is_signed_by_seedbed(api: &Api) -> bool {
+#[must_use]
+pub fn is_signed_by_seedbed(api: &Api) -> bool {
     api.cert.as_ref().is_some_and(|cert| cert.value == CERTIFICATE)
 }
 
-/// Gives the API of a new node in this folder a certificate, from an authority of its own, if other machines can reach the API.
-pub(super) fn protect(folder: &Path, cluster: &str, api: &mut Api) -> Result<(), HomeError> {
-    let Some(address) = api.listen.clone().filter(|address| !address.is_loopback()) else { return Ok(()) };
+/// Gives the API of the node in this folder a certificate, from an authority of its own, if other machines can reach the API and
+/// its owner has chosen nothing else. A certificate from an earlier call is renewed, because the address may have changed.
+///
+/// # Errors
+/// If the files cannot be written, or their names are taken.
+pub fn protect(folder: &Path, cluster: &str, api: &mut Api) -> Result<(), HomeError> {
+    let Some(address) = api.listen.clone() else { return Ok(()) };
+    let is_exposed = api.cert.is_none() && !api.plain && !address.is_loopback();
+    let is_own = is_signed_by_seedbed(api) && folder.join(AUTHORITY_KEY).exists();
+    if !is_exposed && !is_own {
+        return Ok(());
+    }
     refuse_to_overwrite(folder, &[CERTIFICATE, CERTIFICATE_KEY])?;
     FolderAuthority::open(folder, cluster)?.certify(folder, &address, api)
 }

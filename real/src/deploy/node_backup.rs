@@ -9,7 +9,7 @@ use seedbed_runner::run::quoted;
 
 use super::additions::NodeKeys;
 use super::backup::{BackupError, copy, copy_required, failed, write};
-use super::certificates::{CA_FILE, CERTIFICATE, CERTIFICATE_KEY};
+use super::certificates::{AUTHORITY_KEY, CA_FILE, CERTIFICATE, CERTIFICATE_KEY};
 use super::home::{CLUSTER_KEY, NODE_FILE};
 use super::private_files::replace;
 use super::returning::Doubt;
@@ -19,8 +19,17 @@ const TOKEN: &str = "token";
 const AUTHORITY: &str = "authority";
 const ENVIRONMENT: &str = "env";
 /// What the commands of a cloud may have written into the folder of a node, beside the files that `NODE.toml` names.
-const CLOUD_FILES: [&str; 8] =
-    ["secret", CLUSTER_KEY, AUTHORITY, CA_FILE, ENVIRONMENT, "founded", "seeks-vote", "invitation"];
+const CLOUD_FILES: [&str; 9] = [
+    "secret",
+    CLUSTER_KEY,
+    AUTHORITY,
+    AUTHORITY_KEY,
+    CA_FILE,
+    ENVIRONMENT,
+    "founded",
+    "seeks-vote",
+    "invitation",
+];
 /// The certificate of the API and its key, if Seedbed has signed it.
 const SIGNED_CERTIFICATE: [&str; 2] = [CERTIFICATE, CERTIFICATE_KEY];
 /// The copies of any other certificate and its key.
@@ -59,7 +68,7 @@ pub(super) fn gather(plan: &NodePlan, to: &Path) -> Result<Vec<String>, BackupEr
         }
         secrets.push("the key of the API's certificate".into());
     }
-    if to.join(AUTHORITY).exists() {
+    if to.join(AUTHORITY).exists() || to.join(AUTHORITY_KEY).exists() {
         secrets.push("the key of the certificate authority".into());
     }
     write(&to.join(NODE_FILE), format!("{HEAD}{}", plan.additions.document(&file)).as_bytes())?;

@@ -127,7 +127,7 @@ impl NewAddress {
         }
 
         // NODE.toml comes last. Until then, a node that starts still has its old address, and announces that again.
-        let is_signed = recertify(&plan)?;
+        let is_signed = recertify(&mut plan)?;
         make_folder(&data)?;
         book.save()?;
         let text = Additions::of_node(&plan).document(&plan.file);
@@ -187,7 +187,6 @@ impl NewAddress {
         let own =
             file.member.iter_mut().find(|member| *member.index == me).context("the node is not a member")?;
         let host = self.host.clone().unwrap_or_else(|| own.address.host().into());
-        let is_protected = file.api.cert.is_some() || file.api.plain;
         let moved = |before: &Address, offset: u16| {
             let new = address(&host, self.port.map_or(before.port(), |port| port + offset))?;
             let bound = TcpListener::bind(new.to_string()).and_then(|listener| listener.local_addr());
@@ -197,10 +196,6 @@ impl NewAddress {
             ensure!(
                 !ip.is_unspecified(),
                 "--host is the address at which other machines reach this one, so it cannot be {ip}"
-            );
-            ensure!(
-                is_protected || ip.is_loopback(),
-                "this node has no certificate: name one with --cert and --key"
             );
             Ok(new)
         };

@@ -177,8 +177,7 @@ impl FirstMachine {
         let (file, data) = (self.machine.node_file(), self.machine.dir.join("data"));
         ensure!(!file.exists(), self.machine.exists_already());
         ensure!(!data.exists(), "{} exists already: remove it, or choose another --dir", data.display());
-        // Whether the cloud can sign a certificate shows only in its services.
-        self.machine.check(&self.host, &Protection::Plain)
+        self.machine.check(&self.host)
     }
 
     /// Writes the files of the node.
@@ -196,7 +195,6 @@ impl FirstMachine {
             }
             (None, _) => Protection::Unsaid,
         };
-        machine.check(&self.host, &protection)?;
         replace(&machine.dir.join(FOUNDED), b"")?;
         machine.equip(file, &additions, addresses, &protection, token)
     }

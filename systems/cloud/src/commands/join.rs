@@ -94,7 +94,7 @@ impl Join {
             bail!(machine.exists_already());
         }
         let host = self.host.clone().map_or_else(|| way_to(&token.address), Ok)?;
-        let addresses = machine.check(&host, &protection)?;
+        let addresses = machine.check(&host)?;
         if earlier.is_none() {
             self.request_admission(&token, &addresses)?;
         }

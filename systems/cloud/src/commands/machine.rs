@@ -3,11 +3,13 @@
 use std::net::{IpAddr, TcpListener};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
 use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, Verdict, print, program, run_node, warn_of_git};
-use seedbed_real::deploy::certificates::{CA_FILE, CERTIFICATE, CERTIFICATE_KEY};
+use seedbed_real::deploy::certificates::{
+    CA_FILE, CERTIFICATE, CERTIFICATE_KEY, is_signed_by_seedbed, protect,
+};
 use seedbed_real::deploy::private_files::replace;
 use seedbed_real::deploy::{Address, Api, NodeFile, NodePlan};
 use seedbed_runner::run::{Registry, quoted};
@@ -74,7 +76,7 @@ pub(super) enum Protection {
     /// With this sealed key of its authority.
     Authority(String),
     Plain,
-    /// Each machine brings its own certificate, unless it listens on loopback.
+    /// The cloud has no authority. Off loopback, a machine that brings no certificate signs its own.
     Unsaid,
 }
 
@@ -97,7 +99,7 @@ impl Machine {
     }
 
     /// Checks all that would keep the node from starting, before anything is written or an invitation is used up.
-    pub(super) fn check(&self, host: &str, protection: &Protection) -> Result<Addresses> {
+    pub(super) fn check(&self, host: &str) -> Result<Addresses> {
         let host = if host.parse::<std::net::Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.into() };
         let [api, s3, peers] = [0, 1, 2].map(|offset| Address::new(&host, self.port + offset));
         let addresses = Addresses { api: api?, s3: s3?, peers: peers? };
@@ -120,12 +122,8 @@ impl Machine {
                 "`{alias}` is not a host name"
             );
         }
-        match (&self.cert, &self.key, protection) {
-            (Some(cert), Some(key), _) => drop(Certificate::load(cert.clone(), key.clone())?),
-            (.., Protection::Unsaid) if !self.plain && !ip.is_loopback() => {
-                bail!("this cloud signs no certificates: name one with --cert and --key, or add --plain")
-            }
-            _ => {}
+        if let (Some(cert), Some(key)) = (&self.cert, &self.key) {
+            Certificate::load(cert.clone(), key.clone())?;
         }
         Ok(addresses)
     }
@@ -169,6 +167,8 @@ impl Machine {
         file.api = api;
         if has_cloud_certificate(&self.dir, &file) {
             certify(&self.dir, &file, &credentials)?;
+        } else {
+            protect(&self.dir, &file.cluster, &mut file.api)?;
         }
         write_env(&self.dir, &file)?;
         Ok(write(NODE_FILE, &format!("# Written by `seedbed cloud`.\n{}", additions.document(&file)))?)
@@ -190,13 +190,14 @@ impl Machine {
 
 /// Writes the certificate and the file `env` for the addresses in this plan. Returns false if the node has a certificate of the
 /// operator's, which stays as it is.
-pub(super) fn recertify(plan: &NodePlan) -> Result<bool> {
-    let is_signed_by_cloud = has_cloud_certificate(&plan.home, &plan.file);
-    if is_signed_by_cloud {
+pub(super) fn recertify(plan: &mut NodePlan) -> Result<bool> {
+    if has_cloud_certificate(&plan.home, &plan.file) {
         certify(&plan.home, &plan.file, &Credentials::of_folder(plan)?)?;
+    } else {
+        protect(&plan.home, &plan.file.cluster, &mut plan.file.api)?;
     }
     write_env(&plan.home, &plan.file)?;
-    Ok(is_signed_by_cloud || plan.file.api.cert.is_none())
+    Ok(is_signed_by_seedbed(&plan.file.api) || plan.file.api.cert.is_none())
 }
 
 /// The certificates of operators have absolute paths.
@@ -224,7 +225,7 @@ fn write_env(dir: &Path, file: &NodeFile) -> Result<()> {
     if let Some(token) = &file.api.token {
         text += &format!("export SEEDBED_TOKEN_FILE={}\n", quoted(&absolute(&dir.join(token))?));
     }
-    if has_cloud_certificate(dir, file) {
+    if is_signed_by_seedbed(&file.api) && dir.join(CA_FILE).exists() {
         text += &format!("export SEEDBED_CA_FILE={}\n", quoted(&absolute(&dir.join(CA_FILE))?));
     }
     Ok(replace(&dir.join("env"), text.as_bytes())?)

@@ -86,16 +86,17 @@ def test_a_resumed_upload_says_where_it_continues(cloud: Cloud) -> None:
     assert upload.send(MIB - 1) == 400 and b"at least 1048576 bytes" in upload.answer
     assert upload.send(2 * MIB) == 202 and MIB < upload.offset < 2 * MIB
     assert Upload(store, "file", CONTENT).offset == upload.offset
-    # `files put` of release 87fa4c3 continues at the end of its body, and repeats a request whose answer is lost.
+    # A client repeats a request whose answer is lost.
+    start = upload.offset
     for _ in range(2):
-        upload.offset = 2 * MIB
+        upload.offset = start
         assert upload.send(2 * MIB) == 202
     cut = upload.offset
     restart(cloud["alpha"])
-    upload.offset = 4 * MIB
+    upload.offset = cut + 1
     assert upload.send(2 * MIB) == 409 and f"continues at offset {cut}".encode() in upload.answer
     upload.offset = cut
-    assert upload.send(2 * MIB, CONTENT + b"too long") == 400
+    assert upload.send(len(CONTENT), CONTENT + b"too long") == 400
     assert upload.finish(MIB) == 201
     store.put("same", CONTENT)
     assert store.has("file", CONTENT) and store.health()["unique_bytes"] == len(CONTENT)

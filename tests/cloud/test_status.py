@@ -33,8 +33,7 @@ def test_the_status_names_each_trouble_and_turns_green_after_it(tmp_path):
         cloud.wait_until_good()
 
         cloud["gamma"].process.send_signal(signal.SIGSTOP)
-        text = wait_for("the warning", lambda: "gamma" in (text := cloud.status()["verdict"]["text"]) and text)
-        assert "earlier version" not in text
+        wait_for("the warning", lambda: "gamma" in cloud.status()["verdict"]["text"])
 
         for machine in cloud.machines:
             machine.kill()

@@ -6,8 +6,6 @@ use seedbed_runner::run::Registry;
 
 use super::client::Endpoint;
 
-const NOT_FOUND: u16 = 404;
-
 /// The cloud's name for the service that a user calls `name`. A service with exactly that name wins.
 ///
 /// # Errors
@@ -24,11 +22,7 @@ pub fn resolve(endpoint: &Endpoint, name: &str, registry: &Registry) -> anyhow::
 /// # Errors
 /// If the node does not answer.
 pub fn protocols(endpoint: &Endpoint) -> anyhow::Result<BTreeMap<String, String>> {
-    let response = match endpoint.client()?.get("/api/v1/whoami") {
-        // Nodes of early versions lack the route.
-        Err(error) if error.status == Some(NOT_FOUND) => return Ok(BTreeMap::new()),
-        response => response?,
-    };
+    let response = endpoint.client()?.get("/api/v1/whoami")?;
     let services = response["services"].as_array().into_iter().flatten();
     Ok(services
         .filter_map(|it| Some((it["name"].as_str()?.to_owned(), it["protocol"].as_str()?.to_owned())))

@@ -167,7 +167,7 @@ impl Report {
     }
 }
 
-/// All members, as this node knows them. Nodes of earlier versions do not tell.
+/// All members, as this node knows them. Empty if the request fails, because its own status is still worth showing.
 fn summaries(client: &Client) -> Vec<Value> {
     let cluster = client.get("/api/v1/cluster").unwrap_or_default();
     cluster["nodes"].as_array().cloned().unwrap_or_default()

@@ -245,8 +245,8 @@ async fn strangers_who_dawdle_keep_no_member_from_telling() {
     let config = dialling(&key(11), trust, ALPN_ROSTER).unwrap();
     let stream = TcpStream::connect(&server.address).await.unwrap();
     let mut stream = TlsConnector::from(config).connect(nobody(), stream).await.unwrap();
-    // No statements, and no revoked keys.
-    stream.write_all(&[2, 0, 0, 0, 0, 0]).await.unwrap();
+    // The length, and an update whose seven values are all empty.
+    stream.write_all(&[7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]).await.unwrap();
     stream.flush().await.unwrap();
     assert!(rest(stream).await.len() > 4, "the member is not heard");
 }

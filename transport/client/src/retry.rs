@@ -14,8 +14,6 @@ const MISDIRECTED: u16 = 421;
 const FIRST_SERVER_ERROR: u16 = 500;
 const UNAVAILABLE: u16 = 503;
 pub(crate) const OUTCOME_UNKNOWN: u16 = 504;
-/// Nodes of earlier versions say this with the status 503, although they may have carried out the request.
-const STOPPED: &str = "stopped before it replied";
 
 /// What a client knows about one failed attempt.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -50,12 +48,11 @@ impl Failure {
 
     /// Classifies an error response. `detail` is that of its problem details, which every error of a node has.
     pub fn of_response(status: u16, detail: Option<&str>) -> Self {
-        let Some(detail) = detail else {
+        if detail.is_none() {
             // A proxy may answer 502, 503 or 504 after it has passed the request on.
             return Self::new(None, status >= FIRST_SERVER_ERROR);
-        };
-        let has_stopped = status == UNAVAILABLE && detail.contains(STOPPED);
-        Self::new(Some(status), status == OUTCOME_UNKNOWN || has_stopped)
+        }
+        Self::new(Some(status), status == OUTCOME_UNKNOWN)
     }
 
     /// Whether the request goes to the next node.
@@ -91,7 +88,6 @@ mod tests {
     #[test]
     fn a_request_goes_to_the_next_node_if_that_is_safe_and_may_help() {
         const ALL: &[Delivery] = &[Idempotent, AtMostOnce];
-        let old_node = Failure::of_response(503, Some("the node stopped before it replied"));
         let table: &[(&str, Failure, &[Delivery])] = &[
             ("unsent", Failure::UNSENT, ALL),
             ("421", node(421), ALL),
@@ -100,7 +96,6 @@ mod tests {
             ("404 of a proxy", proxy(404), ALL),
             ("unanswered", Failure::UNANSWERED, &[Idempotent]),
             ("504", node(504), &[Idempotent]),
-            ("503 of an old node that has stopped", old_node, &[Idempotent]),
             ("500 of a proxy", proxy(500), &[Idempotent]),
             ("502 of a proxy", proxy(502), &[Idempotent]),
             ("503 of a proxy", proxy(503), &[Idempotent]),

@@ -120,7 +120,7 @@ impl Monitor {
         self.health = health;
     }
 
-    /// What the connected members tell of themselves. Those of releases up to 0.2.1 tell of no trouble.
+    /// What the connected members tell of themselves.
     fn health_of_others(&self, snapshots: &[NodeSnapshot]) -> OrderedMap<NodeId, Health> {
         let is_connected =
             |node: &NodeId| snapshots.iter().any(|it| it.up && it.links.get(node) == Some(&true));

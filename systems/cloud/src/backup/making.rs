@@ -29,11 +29,11 @@ use super::{About, BACKUP, Part};
 use crate::credentials::Credentials;
 use crate::files::DOCUMENTS;
 use crate::logs::{NO_HOOK, log_in, unmanaged};
-use crate::node::members::check_versions;
-use crate::node::{CloudNode, unavailable};
+use crate::node::members::check_responsive;
+use crate::node::{CloudNode, failed, unavailable};
 
-/// What the node that a client has reached tells the node that makes the backup. Earlier versions send and read no body.
-#[derive(Default, Deserialize, Serialize)]
+/// What the node that a client has reached tells the node that makes the backup.
+#[derive(Deserialize, Serialize)]
 struct Forwarded {
     /// Otherwise the client is a user, who must not learn that token.
     has_api_token: bool,
@@ -67,11 +67,11 @@ pub(crate) async fn serve(
     let target = format!("{BACKUP}?cluster_key={with_key}");
     // A member has chosen this node already, and has recorded the request.
     if extensions.get::<FromMember>().is_some() {
-        let forwarded: Forwarded = serde_json::from_slice(&body).unwrap_or_default();
+        let forwarded: Forwarded = serde_json::from_slice(&body).map_err(failed)?;
         return Ok(node.paced(&headers, stream(Arc::clone(&node), with_key, forwarded).await?));
     }
     let overview = node.overview().await;
-    check_versions(&overview)?;
+    check_responsive(&overview)?;
     let voters = overview
         .nodes
         .iter()

@@ -139,9 +139,8 @@ impl NewAddress {
             text += &format!("{name} is at {}://{listen}.\n", api.scheme());
         }
         if is_moving {
-            text += "At its next start, it tells the other machines. Those with an earlier version of Seedbed need an upgrade \
-                     to follow it. Give your clients the new address. If this folder is a copy, it takes the place of the \
-                     original, which must stay off.\n";
+            text += "At its next start, it tells the other machines. Give your clients the new address. If this folder is a \
+                     copy, it takes the place of the original, which must stay off.\n";
         }
         print(&format!("{text}To run this node: {} node {}\n", program(), quoted(&path.to_string_lossy())))?;
         if self.host.is_some() && api.cert.is_some() && !is_signed && self.cert.is_none() {

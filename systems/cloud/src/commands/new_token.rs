@@ -111,8 +111,8 @@ impl NewToken {
         ];
         for name in &replaced.unreached {
             lines.push(format!(
-                "warning: {name} was not reached. It accepts the old credentials until it reaches another node. If it runs \
-                 an earlier version, upgrade it first. If it is lost or stolen, retire it, and repeat this command."
+                "warning: {name} was not reached. It accepts the old credentials until it reaches another node. \
+                 If it is lost or stolen, retire it, and repeat this command."
             ));
         }
         for reason in &replaced.unsaved {
@@ -169,9 +169,7 @@ impl Attempts {
                     ));
                 }
                 Err(error) if error.status == Some(404) => {
-                    return Err(error.help(
-                        "if it is a node of a cloud, it runs an earlier version: upgrade all nodes first",
-                    ));
+                    return Err(error.help("this command needs a node of a cloud"));
                 }
                 outcome => return outcome,
             }

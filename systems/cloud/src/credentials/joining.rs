@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use axum::body::Body;
-use axum::http::{Request, StatusCode};
+use axum::http::Request;
 use hyper_util::rt::TokioIo;
 use seedbed_contract::NodeId;
 use seedbed_real::deploy::{NodeFile, NodePlan, SecretKey, Token};
@@ -38,8 +38,8 @@ pub(crate) enum FirstToken {
     Fetched(Fetched),
 }
 
-/// The credentials of the member that has admitted this machine. None if it runs an earlier release.
-pub(crate) struct Fetched(Option<Box<PeerResponse>>);
+/// The credentials of the member that has admitted this machine.
+pub(crate) struct Fetched(Box<PeerResponse>);
 
 /// Fetches the current credentials, with the node key that has just been admitted. The invitation may be older than they are.
 pub(crate) fn fetch(plan: &NodePlan, invitation: &Token) -> Result<Fetched> {
@@ -72,12 +72,9 @@ async fn request(key: &SecretKey, invitation: &Token) -> Result<Fetched> {
         .header("content-type", "application/json")
         .body(Body::from(serde_json::to_vec(&PeerRequest::Read)?))?;
     let response = deadline.limit(sender.send_request(request)).await??;
-    if response.status() == StatusCode::NOT_FOUND {
-        return Ok(Fetched(None));
-    }
     ensure!(response.status().is_success(), "the response has the status {}", response.status());
     let bytes = read_body(Body::new(response.into_body()), RESPONSE_MAX, deadline).await?;
-    Ok(Fetched(Some(serde_json::from_slice(&bytes)?)))
+    Ok(Fetched(serde_json::from_slice(&bytes)?))
 }
 
 /// Writes the token and the record of a new machine. `sealed` is the key of the authority, as an invitation or a backup has it.
@@ -96,10 +93,10 @@ pub(crate) fn install(
     };
     let replaced = Generation::default().next(NodeId(*file.node));
     let mut record = match first {
-        FirstToken::Derived | FirstToken::Fetched(Fetched(None)) => Record::default(),
+        FirstToken::Derived => Record::default(),
         FirstToken::Kept(token) => Record::first(replaced, Some(token)),
         FirstToken::Random => Record::first(replaced, Some(random_secret()?)),
-        FirstToken::Fetched(Fetched(Some(response))) => {
+        FirstToken::Fetched(Fetched(response)) => {
             credentials = response.current;
             response.update.record
         }

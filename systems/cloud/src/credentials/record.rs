@@ -104,7 +104,7 @@ pub(super) fn fingerprint(text: &str) -> String {
     HEXLOWER.encode(&blake3::derive_key("seedbed withdrawn credential 1", text.as_bytes()))
 }
 
-/// The first token of a cloud with users. Machines of earlier releases compute it when they join.
+/// The first token of a cloud with users. A backup leaves it out, because it follows from the secret.
 pub(super) fn derived_token(secret: &str) -> String {
     HEXLOWER.encode(&blake3::derive_key("seedbed API token 1", secret.as_bytes()))
 }

@@ -131,13 +131,6 @@ impl CloudNode {
 
     async fn token_quorum(&self) -> Result<Quorum, Problem> {
         let overview = self.overview().await;
-        // The oldest releases have no API for members. A node that has just started or stopped looks the same for a moment.
-        if let Some(node) = overview.nodes.iter().find(|node| node.outdated) {
-            return Err(unavailable(format!(
-                "{} seems to run an earlier version: upgrade all nodes first",
-                node.name
-            )));
-        }
         if overview.services.is_empty() {
             return Ok(Quorum(vec![self.members_with_keys()]));
         }
@@ -152,14 +145,6 @@ impl CloudNode {
 
     async fn prepare_replacement(&self) -> Result<Prepared, Problem> {
         let states = self.sync_credentials_with_all(self.members_with_keys()).await;
-        for (node, state) in &states {
-            if state.as_ref().is_err_and(|problem| problem.status == StatusCode::NOT_FOUND) {
-                return Err(refused(format!(
-                    "{} runs an earlier version of Seedbed, which would keep the old token: upgrade all nodes first",
-                    self.name_of(*node)
-                )));
-            }
-        }
         let quorum = self.token_quorum().await?;
         self.require_majority(&quorum, &states)?;
         let latest = states.values().flatten().map(|state| state.promised).max().unwrap_or_default();

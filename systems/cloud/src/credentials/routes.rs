@@ -29,7 +29,7 @@ pub(crate) const ROUTES: &[Route<Arc<CloudNode>>] = &[
             &[
                 (200, "The nodes that were `reached`, those that were `unreached`, and where it is `unsaved`.", Body::AnyJson),
                 (400, "The token does not have 32 to 256 letters and digits.", Body::Problem),
-                (409, "No majority can store it, or a node runs an earlier version.", Body::Problem),
+                (409, "No majority can store it.", Body::Problem),
                 NODE_DOWN,
                 NO_REPLY,
             ],

@@ -32,8 +32,8 @@ const ROUNDS_AT_START: usize = 4;
 pub(super) struct Offer {
     names: OrderedMap<NodeId, String>,
     audit: Lengths,
-    /// Of its credentials. Earlier releases have none.
-    generation: Option<Generation>,
+    /// Of its credentials.
+    generation: Generation,
 }
 
 /// The names of all nodes that this one has heard of. An operator needs the name of a dead node most.
@@ -93,14 +93,14 @@ impl CloudNode {
         Ok(Offer {
             names,
             audit: self.audit.lengths().map_err(failed)?,
-            generation: Some(self.credentials.generation()),
+            generation: self.credentials.generation(),
         })
     }
 
     /// Copies what another node has, and this one lacks.
     pub(super) async fn gossip_with(&self, peer: NodeId) -> Result<(), Problem> {
         let offer: Offer = self.get(peer, GOSSIP, GLANCE).await?;
-        if offer.generation.is_some_and(|generation| generation != self.credentials.generation()) {
+        if offer.generation != self.credentials.generation() {
             self.sync_credentials_with(peer).await;
         }
         self.names.change(|known| {

@@ -231,23 +231,16 @@ fn retired(node: &NodeState) -> String {
     format!("{} is retired, and its key is revoked. Its machine may be switched off", node.name)
 }
 
-pub(crate) fn check_versions(overview: &Overview) -> Result<(), Problem> {
-    // It may only be slow, and must not be given up as dead while it is connected.
-    if let Some(node) = overview.nodes.iter().find(|node| node.unresponsive) {
-        return Err(unavailable(format!("{} is connected, but does not answer", node.name)));
-    }
-    // A node that has just started or stopped looks the same for a moment.
-    match overview.nodes.iter().find(|node| node.outdated) {
+/// A node that does not answer may only be slow, and must not be given up as dead while it is connected.
+pub(crate) fn check_responsive(overview: &Overview) -> Result<(), Problem> {
+    match overview.nodes.iter().find(|node| node.unresponsive) {
         None => Ok(()),
-        Some(node) => Err(unavailable(format!(
-            "{} tells nothing of its votes: upgrade it if it runs an earlier version",
-            node.name
-        ))),
+        Some(node) => Err(unavailable(format!("{} is connected, but does not answer", node.name))),
     }
 }
 
 fn check_cloud(overview: &Overview) -> Result<(), Problem> {
-    check_versions(overview)?;
+    check_responsive(overview)?;
     match overview.services.iter().find(|service| service.spare_voters() < 0) {
         None => Ok(()),
         Some(service) => Err(refused(format!(

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use axum::http::StatusCode;
 use futures_util::future::{join, join_all};
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::OrderedMap;
@@ -18,7 +17,6 @@ use tokio::sync::Mutex;
 
 use super::CloudNode;
 use super::peers::GLANCE;
-use super::room::shortage_in_summary;
 use super::routes::OWN_STATE;
 use super::storage::FilesState;
 use crate::logs::{LogView, NO_HOOK, log_in, unmanaged};
@@ -27,8 +25,6 @@ use crate::logs::{LogView, NO_HOOK, log_in, unmanaged};
 const FRESH: Duration = Duration::from_millis(500);
 /// A member has caught up if it lacks at most this many entries. The views of a busy log are not from the same instant.
 const LAG_MAX: u64 = 1024;
-/// Nodes of earlier versions cut the reason in their summary after this many characters.
-const REASON_CUT: usize = 200;
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub(crate) struct Overview {
@@ -38,7 +34,6 @@ pub(crate) struct Overview {
     /// The services with a log.
     pub(crate) services: Vec<ServiceState>,
     /// A sentence on each service whose voters the cloud cannot see.
-    #[serde(default)]
     pub(crate) notes: Vec<String>,
     /// The bytes of the files, if the overview is for a verdict and their catalogue answers.
     pub(crate) storage: Option<Usage>,
@@ -59,7 +54,8 @@ pub(crate) struct NodeState {
     pub(crate) s3: Option<String>,
     /// The services in which it has a vote.
     pub(crate) votes: Vec<String>,
-    /// Whether it is up and tells nothing of its logs, as a node of an earlier version does.
+    /// Always false. The commands of release 0.2.5 cannot read an overview without it.
+    #[serde(skip_deserializing)]
     pub(crate) outdated: bool,
     pub(crate) revoked: bool,
     /// The address of a second copy of it that the members have just refused.
@@ -68,7 +64,6 @@ pub(crate) struct NodeState {
     #[serde(skip)]
     pub(super) has_wrong_clock: bool,
     /// Whether it is not up, although its connection has not timed out yet. It may be frozen or overloaded.
-    #[serde(default)]
     pub(crate) unresponsive: bool,
     /// The room that it lacks, as sentences that follow its name.
     pub(crate) shortage: Option<String>,
@@ -103,8 +98,7 @@ pub(super) struct OwnState {
     s3: Option<String>,
     /// The logs of which it is a member, by the names of their services.
     logs: OrderedMap<String, LogView>,
-    /// None from a node of an earlier version.
-    health: Option<OwnHealth>,
+    health: OwnHealth,
 }
 
 #[derive(Clone, Default, Deserialize, Serialize)]
@@ -116,14 +110,11 @@ struct OwnHealth {
 }
 
 impl OwnHealth {
+    /// For a node that is connected, but does not answer.
     fn of_summary(summary: &Value) -> Self {
-        let in_whole_words = |reason: &str| match reason.rsplit_once(' ') {
-            Some((words, _)) if reason.chars().count() == REASON_CUT => format!("{words} …"),
-            _ => reason.to_owned(),
-        };
         Self {
-            unready: summary["unready"].as_str().map(in_whole_words),
-            shortage: shortage_in_summary(summary),
+            unready: summary["unready"].as_str().map(Into::into),
+            shortage: None,
             monitored: Health::deserialize(summary).unwrap_or_default(),
         }
     }
@@ -181,7 +172,7 @@ impl CloudNode {
         let (views, shortage) = join(join_all(views), self.shortage()).await;
         let logs = views.into_iter().flatten().collect();
         let node = self.inside.node();
-        let health = Some(OwnHealth { unready: node.unready(), shortage, monitored: node.health() });
+        let health = OwnHealth { unready: node.unready(), shortage, monitored: node.health() };
         let api = &self.site.plan.file.api;
         let url = |address: &Option<Address>| {
             address.as_ref().map(|address| format!("{}://{address}", api.scheme()))
@@ -210,14 +201,7 @@ impl CloudNode {
         let ask = async |node| (node, self.get::<OwnState>(node, OWN_STATE, GLANCE).await);
         let (responses, own) = join(join_all(self.connected().into_iter().map(ask)), self.own_state()).await;
         let mut told = OrderedMap::from([(self.me(), own)]);
-        let mut refusing = Vec::new();
-        for (node, response) in responses {
-            match response {
-                Ok(state) => _ = told.insert(node, state),
-                Err(problem) if problem.status == StatusCode::GATEWAY_TIMEOUT => {}
-                Err(_) => refusing.push(node),
-            }
-        }
+        told.extend(responses.into_iter().filter_map(|(node, response)| Some((node, response.ok()?))));
         let logs = self
             .site
             .services()
@@ -231,12 +215,9 @@ impl CloudNode {
         for member in self.site.roster_service.roster().members() {
             let (node, own) = (member.node, told.get(&member.node));
             let summary = summaries.iter().find(|summary| summary["node"] == node.0 && summary["up"] == true);
-            // An earlier version refuses the request at once, whereas a frozen node lets it time out.
-            let outdated = refusing.contains(&node)
-                && summary.is_some_and(|it| it["version"] != env!("CARGO_PKG_VERSION"));
-            let up = own.is_some() || outdated;
+            let up = own.is_some();
             let health = own
-                .and_then(|own| own.health.clone())
+                .map(|own| own.health.clone())
                 .or_else(|| summary.map(OwnHealth::of_summary))
                 .unwrap_or_default();
             let state = NodeState {
@@ -253,7 +234,7 @@ impl CloudNode {
                     .filter(|it| it.voters.contains(&node))
                     .map(|it| it.name.clone())
                     .collect(),
-                outdated,
+                outdated: false,
                 unresponsive: !up && summary.is_some(),
                 revoked: member.keys.is_empty(),
                 has_wrong_clock: clocks.is_wrong(node.0),

@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::CloudNode;
 
-/// The header with the number of the member that asks. Earlier releases send none, and get their responses unpaced.
+/// The header with the number of the member that asks.
 pub(super) const REQUESTER: &str = "seedbed-member";
 /// The rate at the start, in bytes per second.
 const INITIAL_RATE: u64 = 2 * MIN_PEER_RATE;

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::Access;
 use seedbed_runtime::http::verdict::is_disk_low;
-use serde_json::Value;
 
 use super::CloudNode;
 use super::peers::GLANCE;
@@ -75,11 +74,4 @@ fn folder_shortage(folder: &Path) -> Option<String> {
     (disk.f_files > 0 && disk.f_favail < FREE_INODES_MIN).then(|| {
         format!("has a full disk, with {} inodes free at {}. Make room on it.", disk.f_favail, place())
     })
-}
-
-/// For a node of an earlier version, whose summary has the figures of one disk.
-pub(super) fn shortage_in_summary(summary: &Value) -> Option<String> {
-    let available = summary["disk_available_bytes"].as_u64()?;
-    is_disk_low(summary["disk_size_bytes"].as_u64()?, available)
-        .then(|| format!("has a full disk, with about {} MiB free. Make room on it.", available / MIB))
 }

@@ -15,7 +15,6 @@ pub(crate) const VOTERS_MIN: usize = 3;
 enum Trouble<'a> {
     Revoked,
     HungDisks(Vec<&'a NodeState>),
-    Outdated(Vec<&'a NodeState>),
     /// A service has no majority without these nodes.
     Stopped(Vec<&'a NodeState>),
     /// No running node is ready. This is the one that was asked.
@@ -30,10 +29,7 @@ enum Trouble<'a> {
 }
 
 fn trouble<'a>(overview: &'a Overview, asked: &'a NodeState) -> Option<Trouble<'a>> {
-    let those = |test: &dyn Fn(&NodeState) -> bool| {
-        overview.nodes.iter().filter(|node| test(node)).collect::<Vec<_>>()
-    };
-    let (outdated, down) = (those(&|node| node.outdated), those(&|node| !node.up));
+    let down: Vec<_> = overview.nodes.iter().filter(|node| !node.up).collect();
     if asked.revoked {
         return Some(Trouble::Revoked);
     }
@@ -41,9 +37,6 @@ fn trouble<'a>(overview: &'a Overview, asked: &'a NodeState) -> Option<Trouble<'
     let hung = overview.hung_nodes();
     if !hung.is_empty() {
         return Some(Trouble::HungDisks(hung));
-    }
-    if !outdated.is_empty() {
-        return Some(Trouble::Outdated(outdated));
     }
     let unready = overview.nodes.iter().find(|node| node.unready.is_some()).map(Trouble::Unready);
     let is_none_ready = overview.nodes.iter().filter(|node| node.up).all(|node| node.unready.is_some());
@@ -131,12 +124,6 @@ fn of_nodes(overview: &Overview, asked: &NodeState, trouble: &Trouble<'_>) -> Ve
             let also = if down.is_empty() { String::new() } else { format!(" {}.", absence(&down)) };
             format!("{hang}: a node continues by itself once its disk answers.{also}")
         }
-        Trouble::Outdated(nodes) => {
-            format!(
-                "The votes of {} are unknown, as with an earlier version of Seedbed. Finish the upgrade.",
-                names(nodes)
-            )
-        }
         Trouble::Stopped(nodes) => format!(
             "The cloud has stopped, because too few voters work{}. Start the nodes, or check the network. If they are lost, \
                  make a backup from the remaining disks with `seedbed cloud rescue`, and use `seedbed cloud restore`.",
@@ -210,7 +197,7 @@ fn of_nodes_for_users(trouble: &Trouble<'_>) -> Verdict {
         Trouble::AtRisk(_) | Trouble::FewVoters(_) => {
             "Too few machines are left over, so the next failure stops the cloud."
         }
-        Trouble::Outdated(_) | Trouble::Down(_) | Trouble::Unready(_) | Trouble::Namesake(_) => {
+        Trouble::Down(_) | Trouble::Unready(_) | Trouble::Namesake(_) => {
             "The cloud works, but one of its machines needs care."
         }
     };

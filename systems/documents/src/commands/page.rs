@@ -101,12 +101,9 @@ impl Export {
     }
 }
 
-/// The schema of a collection, unless it is the usual one. Nodes of earlier versions do not tell it.
+/// The schema of a collection, unless it is the usual one.
 pub(super) fn schema(client: &Client, name: &str) -> anyhow::Result<Option<Value>> {
-    let mut schema = match client.send(Method::GET, &collection(name, ""), &[], "") {
-        Err(refused) if refused.status == Some(405) => return Ok(None),
-        answer => answer?.json()?["schema"].take(),
-    };
+    let mut schema = client.send(Method::GET, &collection(name, ""), &[], "")?.json()?["schema"].take();
     Ok((schema != json!({ "deletes": "win", "fields": {} })).then(|| schema.take()))
 }
 

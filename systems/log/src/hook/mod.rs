@@ -42,23 +42,18 @@ pub struct LogView {
     /// The members without a vote.
     pub learners: Vec<NodeId>,
     /// The learners that get a vote once they have caught up.
-    #[serde(default)]
     pub joining: Vec<NodeId>,
     /// During a change, the old voters.
-    #[serde(default)]
     pub outgoing: Vec<NodeId>,
     /// Of two views, the one with the greater term and then the greater committed entry is the later one.
     pub term: u64,
     /// The last committed entry.
     pub committed: u64,
-    /// The last entry, committed or not. None if the member may have lost entries, or runs an earlier version.
-    #[serde(default)]
+    /// The last entry, committed or not. None if the member may have lost entries.
     pub last: Option<Position>,
     /// Whether the member's disk is full.
-    #[serde(default)]
     pub is_full: bool,
     /// The bytes that the member has received of a snapshot that is not complete yet.
-    #[serde(default)]
     pub received: u64,
 }
 

@@ -4,8 +4,8 @@ use std::io;
 use std::time::Duration;
 
 use seedbed_contract::__private::time_at_min_rate;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Deserializer, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, timeout_at};
 
@@ -80,13 +80,6 @@ pub(super) async fn read_frame<T: DeserializeOwned>(
         Ok((value, _)) => Ok(value),
         Err(_) => Err(io::Error::new(io::ErrorKind::InvalidData, "cannot decode the frame")),
     }
-}
-
-/// Reads a field at the end of a frame, which earlier versions do not send.
-pub(super) fn or_default<'de, D: Deserializer<'de>, T: Default + Deserialize<'de>>(
-    from: D,
-) -> Result<T, D::Error> {
-    Ok(T::deserialize(from).unwrap_or_default())
 }
 
 #[cfg(test)]

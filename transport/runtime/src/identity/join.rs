@@ -22,7 +22,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::server::TlsStream;
 
-use super::frames::{ProgressDeadline, or_default, read_frame, write_frame};
+use super::frames::{ProgressDeadline, read_frame, write_frame};
 use super::token::Grant;
 use super::{
     ALPN_JOIN, Member, PublicKey, RosterService, SecretKey, SignedStatement, StatementError, Token, Trust,
@@ -53,8 +53,7 @@ pub(super) struct Request {
 #[derive(Debug, Deserialize, Serialize)]
 struct Response {
     outcome: Result<Welcome, JoinDeniedError>,
-    /// Whether its own key is revoked, so that it admits nobody. Earlier versions neither send nor read this.
-    #[serde(deserialize_with = "or_default")]
+    /// Whether its own key is revoked, so that it admits nobody.
     is_retired: bool,
 }
 

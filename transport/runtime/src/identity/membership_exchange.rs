@@ -20,7 +20,7 @@ use tokio_rustls::server::TlsStream;
 
 use super::addresses::Announcements;
 use super::callback::Connected;
-use super::frames::{ProgressDeadline, or_default, read_frame, write_frame};
+use super::frames::{ProgressDeadline, read_frame, write_frame};
 use super::introduction::CopyCheck;
 use super::{
     ALPN_API, ALPN_ROSTER, JoinError, Member, PublicKey, RosterService, SecretKey, SignedStatement,
@@ -56,22 +56,18 @@ pub enum ExchangeOutcome {
 }
 
 /// What one member tells another: all that it knows of members, besides its configuration.
+///
+/// Later versions may append fields, but no kinds of statements, which this one could not read.
 #[derive(Debug, Deserialize, Serialize)]
 struct MembershipUpdate {
     /// Revocations are heeded after them: what a key said before counts.
     statements: Vec<SignedStatement>,
     revoked: Vec<PublicKey>,
-    /// Earlier versions do not tell it. Later ones may add fields after it, but no kinds of statements, which this one could
-    /// not read.
-    #[serde(deserialize_with = "or_default")]
     configuration: Configuration,
-    #[serde(deserialize_with = "or_default")]
     addresses: Announcements,
-    /// The process of the sender.
-    #[serde(deserialize_with = "or_default")]
+    /// The process of the sender. It is always there, but release 0.2.5 expects the encoding of an option.
     instance: Option<u64>,
     /// In a response: the sender has ignored the caller, because it is connected with another process of that node.
-    #[serde(deserialize_with = "or_default")]
     refuses_duplicate: bool,
 }
 
@@ -216,7 +212,7 @@ impl RosterService {
     /// Connects with the HTTP API of another member of a cloud, at its port for peers. The node key stands for the API token.
     ///
     /// # Errors
-    /// If the member cannot be reached, or is of a version without this.
+    /// If the member cannot be reached.
     pub async fn connect_to_api(
         &self,
         node: NodeId,

@@ -1,5 +1,6 @@
 //! The commands of the store's operator.
 
+use anyhow::Context;
 use clap::Subcommand;
 use indicatif::HumanBytes;
 use seedbed_contract::settings::Bytes;
@@ -169,7 +170,7 @@ fn health(endpoint: &Endpoint, is_json: bool, lists_damaged: bool) -> Done {
     if is_json {
         print(&format!("{health}\n"))?;
     } else {
-        print(&described(&health))?;
+        print(&described(&health)?)?;
         if lists_damaged {
             print(&listed(&health, &damaged))?;
         }
@@ -194,17 +195,15 @@ fn listed(health: &Value, damaged: &[Value]) -> String {
     text
 }
 
-fn described(health: &Value) -> String {
+fn described(health: &Value) -> anyhow::Result<String> {
+    let usage = Usage::deserialize(health).context("cannot read the node's report")?;
     let mut text = format!(
-        "{}; files: {} ({})\n",
+        "{}; files: {} ({})\n{}\n",
         plain(&words(&health["state"])),
         health["files"],
-        bytes(&health["bytes"])
+        bytes(&health["bytes"]),
+        plain(&usage.to_string())
     );
-    // Nodes of earlier versions do not tell it.
-    if let Ok(usage) = Usage::deserialize(health) {
-        text += &format!("{}\n", plain(&usage.to_string()));
-    }
     let counts = health["chunks_by_copies"].as_array().map_or(&[][..], Vec::as_slice);
     for (copies, chunks) in counts.iter().enumerate().rev().filter(|(_, chunks)| **chunks != 0) {
         text += &format!("chunks with {copies} of {} good copies: {chunks}\n", counts.len() - 1);
@@ -249,5 +248,5 @@ fn described(health: &Value) -> String {
         row.extend([bytes(&node["bytes"]), bytes(&node["limit_bytes"])]);
         rows.push(row);
     }
-    format!("{text}\n{}", aligned(&rows))
+    Ok(format!("{text}\n{}", aligned(&rows)))
 }

@@ -251,7 +251,7 @@ fn rename(remote: &mut Remote, name: &str, to: &str) -> anyhow::Result<()> {
                 remote.0.change(Method::DELETE, &remote::path("files", source), &[], &[])?;
                 eprintln!("dropped {}: only a folder within a bucket can have a marker", plain(source));
             }
-            // Its name may not be a path, or the node may run an earlier version. The files must still move.
+            // Its name may not be a path. The files must still move.
             Err(error)
                 if file.is_folder_marker() && error.status == Some(StatusCode::BAD_REQUEST.as_u16()) =>
             {

@@ -5,7 +5,6 @@
 mod body;
 mod resuming;
 mod stored;
-mod tails;
 
 use std::time::{Duration, Instant};
 

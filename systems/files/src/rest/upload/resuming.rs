@@ -9,9 +9,9 @@ use seedbed_core_files::{Answer, CHUNK, Entry, FileError, Query, Upload};
 use seedbed_runtime::http::{Problem, rest};
 use serde_json::json;
 
+use super::NewFile;
 use super::body::Blocks;
 use super::stored::{self, Progress};
-use super::{NewFile, tails};
 use crate::content::crypto::Envelope;
 use crate::content::cutting::{CuttingAppender, Destination};
 use crate::content::parts::PartList;
@@ -133,16 +133,12 @@ impl NewFile {
     ) -> Result<Reached, TransferError> {
         let PartList { object: upload, key, size } = resumption.list;
         let position = resumption.progress.position;
-        let before_body = match offset > position.offset {
-            true => tails::find(key, position.offset..offset).ok_or_else(|| resumption.is_elsewhere())?,
-            false => Bytes::new(),
-        };
+        if offset > position.offset {
+            return Err(resumption.is_elsewhere().into());
+        }
         let subtrees = Some(self.read_back(resumption).await?);
         let destination = Destination { name: &self.name, key, upload, position, subtrees };
         let mut appender = CuttingAppender::new(&self.api, chunking, destination)?;
-        appender.push(before_body, false).await?;
-        // The uncut bytes are fewer than a MiB, so the last two blocks have them.
-        let mut last_blocks = [Bytes::new(), Bytes::new()];
         let start = offset;
         loop {
             let block = blocks.next().await?;
@@ -158,21 +154,12 @@ impl NewFile {
             }
             self.caller.confirmed().await?;
             appender.push(bytes.slice(stored_already..), offset == size).await?;
-            last_blocks = [std::mem::take(&mut last_blocks[1]), bytes];
             if block.is_last {
                 break;
             }
         }
         let cut = appender.finish().await?;
-        if offset == size {
-            tails::forget(key);
-            return Ok(Reached::End);
-        }
-        if cut < offset {
-            let recent = last_blocks.concat();
-            tails::keep(key, cut, Bytes::copy_from_slice(&recent[recent.len() - (offset - cut) as usize..]));
-        }
-        Ok(Reached::Offset(cut))
+        Ok(if offset == size { Reached::End } else { Reached::Offset(cut) })
     }
 
     /// Hashes the stored bytes of the begun MiB. The client's word will not do, because the checksum must be that of the stored file.

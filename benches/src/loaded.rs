@@ -28,7 +28,7 @@ pub struct LoadedRaft {
 pub const WINDOW: u32 = 256;
 /// As many are acknowledged at once.
 const GROUP: u32 = 32;
-/// Blobs under way to a peer: as many as a link gives credit for.
+/// Blobs under way to a peer: as many as fit into the window of a link.
 pub const BLOBS: u32 = 2;
 /// Bytes of a blob.
 pub const BLOB_SIZE: usize = 1 << 20;

@@ -154,6 +154,8 @@ pub trait Entry: run::Entry {
     }
     /// The script that adds its views to the page of a cloud.
     fn views(&self) -> &'static str;
+    /// Its [`Protocol::VERSION`](seedbed_contract::Protocol::VERSION).
+    fn version(&self) -> u16;
 }
 
 /// The protocol with this stored name, unless it is registered for the simulator alone.
@@ -332,6 +334,10 @@ impl<P: Subject> Entry for driver::Registration<P> {
     fn log(&self) -> Option<&'static dyn LogHook> {
         let registration = registered(self);
         registration.operations.log().or(registration.inherited_log)
+    }
+
+    fn version(&self) -> u16 {
+        P::VERSION
     }
 
     fn views(&self) -> &'static str {

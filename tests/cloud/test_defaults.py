@@ -146,3 +146,15 @@ def test_each_folder_for_a_machine_has_a_certificate_for_its_addresses():
         run(*verify, host, certificate)
         assert subprocess.run([*verify, "192.0.2.3", certificate], capture_output=True).returncode != 0
         assert not (node / "authority.key").exists()
+
+
+@pytest.mark.parametrize(
+    ("cluster", "formats"), [("compute", ["scheduler 9"]), ("documents", ["documents 6"]), ("cloud", ["access 2", "files 4"])]
+)
+def test_a_new_cluster_has_the_latest_versions_although_a_member_never_starts(cluster, formats):
+    seedbed("up", cluster, "--only", "--set=api_port=0")
+    with Cloud(".", tls=False) as processes:
+        machine = processes.add_machine("first")
+        machine.start("node", f".seedbed/{cluster}/n0/NODE.toml")
+    stored = [path.read_text().splitlines()[1] for path in Path(f".seedbed/{cluster}/n0/data").rglob("format")]
+    assert set(formats) <= set(stored)

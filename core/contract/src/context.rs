@@ -63,7 +63,7 @@ pub struct Context<'a, P: Protocol> {
     pub me: NodeId,
     /// The random draws of this step.
     pub dice: Dice<'a>,
-    /// The version of messages and records that all members read: at least [`Protocol::OLDEST`], and [`Protocol::VERSION`]
+    /// The version of messages and records that all members read: at least [`Protocol::EARLIEST`], and [`Protocol::VERSION`]
     /// unless an upgrade is under way. Use kinds that a version has added only if this is that version or a later one.
     pub version: u16,
     /// The version of the program: [`Protocol::VERSION`], or in the replay of a recording that of the program that made it.

@@ -134,6 +134,9 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
     /// Set it to the previous version if messages and records have only gained variants at their ends since then, and if
     /// your protocol uses these only when [`Context::version`] says that all members read them.
     const OLDEST: u16 = Self::VERSION;
+    /// The earliest version whose behaviour [`step`](Self::step) still has, so that its recordings replay. Set it if you raise
+    /// [`OLDEST`](Self::OLDEST), but keep the code for the versions before.
+    const EARLIEST: u16 = Self::OLDEST;
     /// The names of the protocol's own lies, such as `["equivocate"]`. A Byzantine fault selects one with `lie`, and
     /// [`lie`](Self::lie) tells it.
     const LIES: &'static [&'static str] = &[];

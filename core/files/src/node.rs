@@ -172,6 +172,7 @@ impl Embeds<Group<Catalogue>> for Files {
 impl Protocol for Files {
     const VERSION: u16 = <Catalogue as Machine>::VERSION;
     const OLDEST: u16 = <Catalogue as Machine>::OLDEST;
+    const EARLIEST: u16 = crate::catalogue::FIRST_VERSION;
     type Config = Config;
     type Message = Message;
     type Timer = Timer;

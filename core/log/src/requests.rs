@@ -177,12 +177,12 @@ impl<M: Machine> Group<M> {
         if self.requests.waiting.len() >= PENDING_REQUESTS_MAX {
             return cx.reply_now(id, Outcome::Refused(Refusal::Busy));
         }
-        let version = match &command {
-            Command::Change { entry, .. } => M::entry_version(entry),
-            Command::Query(query) | Command::ReadLocal(query) => M::query_version(query),
-            Command::Members(_) | Command::Status | Command::Transfer(_) => M::OLDEST,
+        let is_too_new = match &command {
+            Command::Change { entry, .. } => M::entry_version(entry) > cx.version,
+            Command::Query(query) | Command::ReadLocal(query) => M::query_version(query) > cx.version,
+            Command::Members(_) | Command::Status | Command::Transfer(_) => false,
         };
-        if version > cx.version {
+        if is_too_new {
             return cx.reply_now(id, Outcome::Refused(Refusal::TooNew));
         }
         self.requests.last += 1;

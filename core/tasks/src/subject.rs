@@ -92,7 +92,7 @@ impl Subject for Cluster {
         declarations.splittable = crate::experiment::probe::splittable;
         // No deployed cluster has simulated transfers, and earlier versions know none.
         declarations.oldest_simulated_version =
-            |config: &Config| if config.is_networked(HUB) { Self::VERSION } else { Self::OLDEST };
+            |config: &Config| if config.is_networked(HUB) { Self::VERSION } else { Self::EARLIEST };
         declarations.readers = |config, key| Some(crate::experiment::unused::readers(config, key));
         declarations.job_demands = Some(JobDemands {
             cores: |node: &Self, job| node.worker().and_then(|worker| worker.cores_of(job.copy)).unwrap_or(1),

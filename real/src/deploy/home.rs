@@ -9,6 +9,7 @@
 //! n0/NODE.toml  everything about node 0, written anew at each start
 //! n0/programs.toml  the programs that its worker may run, if there are any
 //! n0/key        its secret key, kept
+//! n0/first-versions  those of its protocols when the cluster was new
 //! n0/data/      what it has promised, kept
 //! n0/log        what it has told, kept with `log.old` up to `log_max`
 //! n0/pid        its process, unless it runs inside an application
@@ -350,7 +351,16 @@ impl Home {
                     None => ports.settle(*first, node_folder.index, last),
                 })
                 .transpose()?;
-            write_node(plan, node_folder, s3, &members, &tls)?;
+            let file = node_file(plan, node_folder, s3, &members, &tls)?;
+            // Before the node's file, whose presence says that the cluster is not new.
+            if before.is_empty() {
+                super::record_first_versions(&node_folder.folder, &file, registry)?;
+            }
+            let head = "# Written by `seedbed up`, which overwrites this file at each start.\n";
+            replace(
+                &node_folder.node_path(),
+                format!("{head}{}", plan.additions.document(&file)).as_bytes(),
+            )?;
             super::programs::write_programs(plan, &node_folder.folder)?;
         }
         Ok(node_folders)
@@ -566,13 +576,14 @@ pub(super) fn voters(file: &NodeFile) -> Vec<u32> {
     voters
 }
 
-fn write_node(
+/// The file of a node. It also writes what that file names into the node's folder.
+fn node_file(
     plan: &ClusterPlan,
     node_folder: &NodeFolder,
     s3: Option<Address>,
     members: &[Member],
     tls: &ClusterTls,
-) -> Result<(), HomeError> {
+) -> Result<NodeFile, HomeError> {
     let mut file = NodeFile {
         cluster: plan.name.clone().into(),
         epoch: *plan.file.epoch,
@@ -601,8 +612,7 @@ fn write_node(
         placement.complete_folder(&node_folder.folder, &mut file.api)?;
     }
     tls.sign(node_folder, &mut file.api)?;
-    let head = "# Written by `seedbed up`, which overwrites this file at each start.\n";
-    replace(&node_folder.node_path(), format!("{head}{}", plan.additions.document(&file)).as_bytes())
+    Ok(file)
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ mod code;
 pub(crate) mod duplicate;
 pub(crate) mod embedded;
 mod epoch;
+mod first_versions;
 mod flaws;
 mod format;
 mod health;
@@ -58,6 +59,7 @@ pub use backup::{
 pub use change::Change;
 pub use cluster::{ClusterFile, ClusterPlan};
 pub use epoch::EpochError;
+pub use first_versions::record_first_versions;
 pub use format::FormatError;
 pub(crate) use home::USUAL_HOMES;
 pub use home::{CREDENTIALS_SUFFIX, Home, HomeError, HomeLock, NodeFolder};

@@ -20,7 +20,8 @@ use seedbed_runtime::store::log::{Log as StoreLog, Options};
 use seedbed_runtime::store::pack::{self, Pack};
 
 use super::background::{Revoked, follow, log_damage, log_lines, log_readiness, members_of, upgrade};
-use super::format::DataFormat;
+use super::first_versions::first_version;
+use super::format::{DataFormat, FormatError};
 use super::log::Log;
 use super::policies::AgreedPolicies;
 use super::programs::{JobNeeds, LifeHooks};
@@ -141,8 +142,25 @@ impl Runner {
 
     /// Checks that its part of the node's data was written with its policies.
     pub(super) fn check_policies(&self, data: &Path) -> Result<(), String> {
-        let folder = self.name.as_ref().map_or_else(|| data.to_owned(), |name| service::folder(data, name));
-        self.policies.check(&folder, &self.about.protocol)
+        self.policies.check(&self.folder_in(data), &self.about.protocol)
+    }
+
+    fn folder_in(&self, data: &Path) -> PathBuf {
+        self.name.as_ref().map_or_else(|| data.to_owned(), |name| service::folder(data, name))
+    }
+
+    /// Lets a node without data begin with the version of its cluster's founding. Data say themselves what all members read.
+    pub(super) fn take_first_version(&mut self, plan: &NodePlan) -> Result<(), FormatError> {
+        if DataFormat::is_in(&self.folder_in(&plan.path(&plan.file.data))) {
+            return Ok(());
+        }
+        let (oldest, newest) = self.versions;
+        match first_version(&plan.home, &self.about.protocol)? {
+            Some(first) if first > newest => return Err(FormatError::Later(plan.path("."))),
+            Some(first) => self.versions = (oldest.max(first), newest),
+            None => {}
+        }
+        Ok(())
     }
 
     /// Opens its store in the data of the node. One that has run before must find it.

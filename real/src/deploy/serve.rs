@@ -487,8 +487,9 @@ async fn start(
     log: &Log,
     owner: &mut dyn Owner,
 ) -> Result<Running, ServeError> {
-    let NodeRunner { services, operations, views, ref plan } = node;
+    let NodeRunner { mut services, operations, views, ref plan } = node;
     let file = &plan.file;
+    services.iter_mut().try_for_each(|runner| runner.take_first_version(plan))?;
     let versions = if plan.is_cloud() { (CLOUD_VERSION, CLOUD_VERSION) } else { services[0].versions };
     let hooks = services.iter().find_map(|runner| runner.hooks);
     let data = Data::open(plan, versions, services)?;
@@ -607,7 +608,7 @@ fn start_services(
 ) -> Result<(Vec<HostedNode>, Option<Multiplexer>), ServeError> {
     let (multiplexer, links) = if shared.plan.is_cloud() {
         let numbers: Vec<u16> = services.iter().map(|service| service.versions().protocol).collect();
-        let (multiplexer, links) = Multiplexer::start(link, &numbers, Arc::clone(&shared.counters));
+        let (multiplexer, links) = Multiplexer::start(link, &numbers);
         (Some(multiplexer), links)
     } else {
         (None, vec![link])

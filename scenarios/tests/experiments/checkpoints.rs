@@ -206,7 +206,7 @@ fn of_the_catalogue() {
 fn of_the_hub_across_each_switch_of_its_decisions() {
     use scheduler::cluster::{Cluster, Record};
     let upgrades: Vec<String> =
-        (Cluster::OLDEST..Cluster::VERSION).map(|from| format!("{{ from = {from}, at = '3s' }}")).collect();
+        (Cluster::EARLIEST..Cluster::VERSION).map(|from| format!("{{ from = {from}, at = '3s' }}")).collect();
     let params = "{ replicas = 3, heartbeat = '100ms', silence = '300ms', lease = '1s', patience = '2s', remembered = 20 }";
     let workflows = "{ work = '200ms', workflow = { shape = 'chain', length = 2 } }";
     let common = [

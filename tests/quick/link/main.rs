@@ -156,7 +156,7 @@ async fn bulk_that_is_not_let_go_stops_bulk_alone(transport: Transport) {
         b.say(0, Lane::Control, round, b"pong").unwrap();
         assert_eq!(ordinals(&a.next_frames().await.bytes), [round]);
     }
-    // A part holds the credit of the whole.
+    // A part holds the window of the whole.
     let parts: Vec<_> = held.into_iter().map(|frames| frames.part(0..10)).collect();
     assert!(tokio::time::timeout(Duration::from_millis(50), b.link.receive()).await.is_err());
     drop(parts);

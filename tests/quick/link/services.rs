@@ -62,8 +62,7 @@ async fn a_service_that_does_not_read_blocks_no_other_and_loses_nothing() {
     const ROOM: u64 = (4 << 20) + (512 << 10);
     for lane in [Lane::Control, Lane::Bulk] {
         let (mut a, b) = pair().await;
-        let counters = b.link.counters();
-        let (_multiplexer, mut links) = Multiplexer::start(Box::new(b.link), &[1, 2], counters);
+        let (_multiplexer, mut links) = Multiplexer::start(Box::new(b.link), &[1, 2]);
         let mut sent = 0;
         let mut rounds_when_full = 0;
         let deadline = tokio::time::Instant::now() + PATIENCE;

@@ -8,7 +8,7 @@ use seedbed_contract::NodeId;
 use crate::host::LifeHandle;
 use crate::link::{Peers, ServiceVersions};
 
-/// Between two looks at the versions of the members. It is short, because a new cluster follows the oldest rules until then.
+/// Between two looks at the versions of the members. It is short, because a node that has joined follows the oldest rules until then.
 const LOOK: Duration = Duration::from_millis(20);
 /// The pause after a version could not be stored.
 const RETRY: Duration = Duration::from_millis(500);

@@ -18,12 +18,11 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const HELLO: u8 = KIND_LINK_MIN;
 const REFUSE: u8 = KIND_LINK_MIN + 1;
 const PING: u8 = KIND_LINK_MIN + 2;
-const CREDIT: u8 = KIND_LINK_MIN + 3;
 const GRANT: u8 = KIND_LINK_MIN + 5;
 const FRAGMENT: u8 = KIND_LINK_MIN + 6;
 const MARK: u8 = KIND_LINK_MIN + 7;
 const ACK: u8 = KIND_LINK_MIN + 8;
-/// Of the control lane.
+/// Of the control lane, and of the bulk lane of a peer in these tests.
 const WINDOW: usize = 4 << 20;
 /// The attacker has got so far that it passes for this node.
 const ATTACKER: NodeId = NodeId(0);
@@ -64,31 +63,26 @@ fn frame(kind: u8, body: &[u8]) -> Vec<u8> {
     out
 }
 
-/// As releases without windows say it.
-fn hello(lane: Lane) -> Vec<u8> {
+/// As release 0.2.1 says it.
+fn hello_without_windows(lane: Lane) -> Vec<u8> {
     let (link_version, credits, version) = (2_u16, 2_u32, 1_u16);
     let hello = ("test", "talk", version, ATTACKER, Life(0), lane, credits);
     let body = postcard::to_extend(&hello, link_version.to_le_bytes().to_vec()).unwrap();
     frame(HELLO, &body)
 }
 
+/// As release 0.2.5 says it.
+fn hello(lane: Lane) -> Vec<u8> {
+    let (oldest, instance) = (1_u16, None::<u64>);
+    let services: &[u8] = &[];
+    let body = hello_without_windows(lane).split_off(HEADER_SIZE);
+    frame(HELLO, &postcard::to_extend(&(oldest, services, Some([WINDOW; 2]), instance), body).unwrap())
+}
+
 /// A raw connection that has said hello, and heard one.
 async fn greeted(address: &str, lane: Lane) -> TcpStream {
-    greeted_by(address, &hello(lane)).await
-}
-
-/// The same on the control lane, with windows.
-async fn greeted_with_windows(address: &str) -> TcpStream {
-    let oldest = 1_u16;
-    let services: &[u8] = &[];
-    let body = hello(Lane::Control).split_off(HEADER_SIZE);
-    let body = postcard::to_extend(&(oldest, services, Some([WINDOW; 2])), body).unwrap();
-    greeted_by(address, &frame(HELLO, &body)).await
-}
-
-async fn greeted_by(address: &str, hello: &[u8]) -> TcpStream {
     let mut stream = TcpStream::connect(address).await.unwrap();
-    stream.write_all(hello).await.unwrap();
+    stream.write_all(&hello(lane)).await.unwrap();
     assert_eq!(next_frame(&mut stream).await[10], HELLO);
     stream
 }
@@ -257,15 +251,15 @@ async fn no_hello_or_a_senseless_one_is_refused() {
 #[tokio::test]
 async fn senseless_frames_of_the_links_own_end_the_connection() {
     let (mut link, address) = victim(config(VICTIM)).await;
-    let mut damaged = frame(CREDIT, &1_u32.to_le_bytes());
+    let mut damaged = numbers(GRANT, [0, 1, 0]);
     damaged[HEADER_SIZE - 1] ^= 1;
     let cases = [
         (damaged, Count::Damaged, 1),
-        (frame(CREDIT, b"too long for a number"), Count::Damaged, 2),
+        (frame(GRANT, &[0xff; 20]), Count::Damaged, 2),
         (frame(REFUSE, b"\xff\xff"), Count::Damaged, 3),
-        (frame(CREDIT, &1_u32.to_le_bytes()), Count::Overdrawn, 1),
-        (frame(CREDIT, &u32::MAX.to_le_bytes()), Count::Overdrawn, 2),
-        (frame(CREDIT, &[0; 2 << 10]), Count::BadLengths, 1),
+        (numbers(GRANT, [0, 1, 0]), Count::Overdrawn, 1),
+        (numbers(GRANT, [0, u32::MAX as usize, 0]), Count::Overdrawn, 2),
+        (frame(GRANT, &[0; 2 << 10]), Count::BadLengths, 1),
     ];
     for (bytes, count, times) in cases {
         let mut stream = greeted(&address, Lane::Bulk).await;
@@ -277,12 +271,14 @@ async fn senseless_frames_of_the_links_own_end_the_connection() {
 }
 
 #[tokio::test]
-async fn bulk_without_credit_ends_the_connection() {
-    let (mut link, address) = victim(config(VICTIM)).await;
+async fn bulk_beyond_the_window_ends_the_connection() {
+    let mut narrow = config(VICTIM);
+    narrow.limits.bulk_frame_max = Bytes(WINDOW as u64 / 2);
+    let (mut link, address) = victim(narrow).await;
     let mut stream = greeted(&address, Lane::Bulk).await;
-    // Two may come, and nobody lets go of them.
-    for _ in 0..3 {
-        stream.write_all(&frame(KIND_MESSAGE, &[0; 100 << 10])).await.unwrap();
+    // Four fill the window, and nobody lets go of them.
+    for _ in 0..5 {
+        stream.write_all(&frame(KIND_MESSAGE, &vec![0; WINDOW / 4])).await.unwrap();
     }
     closes(&mut stream).await;
     counted(&link, Count::Overdrawn, 1).await;
@@ -408,25 +404,14 @@ async fn a_peer_that_never_reads_costs_an_outbox_and_then_its_connection() {
 }
 
 #[tokio::test]
-async fn a_peer_without_windows_gets_whole_frames_for_its_credits_and_credits_for_its_frames() {
-    let (mut link, address) = victim(config(VICTIM)).await;
-    let mut old = greeted(&address, Lane::Bulk).await;
-    counted(&link, Count::Connected, 1).await;
-    let long = frame(KIND_MESSAGE, &[7; 200 << 10]);
-    let credit = frame(CREDIT, &1_u32.to_le_bytes());
-    link.send(ATTACKER, Lane::Bulk, &mut |out| out.extend(long.repeat(3))).unwrap();
-    link.flush();
-    for _ in 0..2 {
-        assert!(next_frame(&mut old).await == long);
-    }
-    // The third frame waits all this time.
-    for _ in 0..5 {
-        old.write_all(&long).await.unwrap();
-        assert!(matches!(link.receive().await, Some(Incoming::Frames(frames)) if frames.bytes == long));
-        assert!(next_frame(&mut old).await == credit);
-    }
-    old.write_all(&credit).await.unwrap();
-    assert!(next_frame(&mut old).await == long);
+async fn a_peer_without_windows_is_refused_with_advice() {
+    let (link, address) = victim(config(VICTIM)).await;
+    let mut old = connect_at_once(&address, &hello_without_windows(Lane::Control));
+    let refusal = next_frame(&mut old).await;
+    assert_eq!(refusal[10], REFUSE);
+    let why: seedbed_runtime::link::HelloError = postcard::from_bytes(&refusal[HEADER_SIZE..]).unwrap();
+    assert!(why.to_string().contains("stop all nodes"), "{why}");
+    counted(&link, Count::Refused, 1).await;
 }
 
 #[tokio::test]
@@ -455,7 +440,7 @@ async fn a_hello_or_fragments_that_trickle_have_a_limit() {
     let mut brief = config(VICTIM);
     brief.limits.frame = Duration::from_millis(300).into();
     let (link, address) = victim(brief).await;
-    let mut stream = greeted_with_windows(&address).await;
+    let mut stream = greeted(&address, Lane::Control).await;
     assert_eq!(next_frame(&mut stream).await[10], MARK);
     stream.write_all(&numbers(ACK, [1, 0, 0])).await.unwrap();
     trickle(&mut stream, (1..500).rev().map(|missing| fragment(0, &[0], missing))).await;
@@ -477,7 +462,7 @@ async fn a_peer_that_pings_and_acknowledges_nothing_is_stalled() {
     let mut brief = config(VICTIM);
     brief.limits.frame = Duration::from_millis(200).into();
     let (link, address) = victim(brief).await;
-    let mut stream = greeted_with_windows(&address).await;
+    let mut stream = greeted(&address, Lane::Control).await;
     trickle(&mut stream, std::iter::repeat_n(frame(PING, b""), 500)).await;
     counted(&link, Count::Stalled, 1).await;
 }
@@ -500,7 +485,7 @@ async fn wrong_fragments_grants_and_acknowledgements_end_the_connection() {
     ];
     for (bytes, count) in cases {
         let before = link.counters().of(count);
-        let mut stream = greeted_with_windows(&address).await;
+        let mut stream = greeted(&address, Lane::Control).await;
         stream.write_all(&bytes).await.unwrap();
         counted(&link, count, before + 1).await;
     }
@@ -512,11 +497,11 @@ async fn tiny_frames_fill_a_window_and_a_new_connection_adds_no_room() {
     let (link, address) = victim(config(VICTIM)).await;
     // Their bytes alone are less than a quarter of the window.
     let tiny = frame(KIND_MESSAGE, b"").repeat(WINDOW / 128);
-    let mut stream = greeted_with_windows(&address).await;
+    let mut stream = greeted(&address, Lane::Control).await;
     // It may close before all is said.
     let _ = stream.write_all(&tiny).await;
     counted(&link, Count::Overdrawn, 1).await;
-    let mut stream = greeted_with_windows(&address).await;
+    let mut stream = greeted(&address, Lane::Control).await;
     stream.write_all(&frame(KIND_MESSAGE, b"")).await.unwrap();
     counted(&link, Count::DroppedFull, 1).await;
 }

@@ -276,7 +276,8 @@ impl SyncIndex {
 
 impl Protocol for Replica {
     const VERSION: u16 = MENDED_SINCE;
-    const OLDEST: u16 = 3;
+    const OLDEST: u16 = 6;
+    const EARLIEST: u16 = 3;
     type Config = Config;
     type Message = Message;
     type Timer = Timer;

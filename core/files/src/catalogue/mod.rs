@@ -144,9 +144,12 @@ pub enum Output {
     State(NodeId, NodeState),
 }
 
+/// The version of release 0.1.0, whose recordings still replay.
+pub(crate) const FIRST_VERSION: u16 = 1;
+
 impl Machine for Catalogue {
     const VERSION: u16 = SPREADS_LOAD;
-    const OLDEST: u16 = 1;
+    const OLDEST: u16 = 4;
     /// The completion of an upload with 10,000 segments fits.
     const CHANGE_MAX: usize = 256 << 10;
     type Rules = Parameters;
@@ -167,11 +170,11 @@ impl Machine for Catalogue {
     }
 
     fn entry_version(entry: &Arc<Entry>) -> u16 {
-        if matches!(**entry, Entry::Object(_) | Entry::Hold(_)) { WITH_OBJECTS } else { Self::OLDEST }
+        if matches!(**entry, Entry::Object(_) | Entry::Hold(_)) { WITH_OBJECTS } else { FIRST_VERSION }
     }
 
     fn query_version(query: &Query) -> u16 {
-        if matches!(query, Query::Object(_)) { WITH_OBJECTS } else { Self::OLDEST }
+        if matches!(query, Query::Object(_)) { WITH_OBJECTS } else { FIRST_VERSION }
     }
 
     fn opening(parameters: &Parameters, _: Opening) -> Option<Arc<Entry>> {

@@ -110,7 +110,8 @@ impl Cluster {
 
 impl Protocol for Cluster {
     const VERSION: u16 = 9;
-    const OLDEST: u16 = 3;
+    const OLDEST: u16 = 9;
+    const EARLIEST: u16 = 3;
     type Config = Config;
     type Message = Message;
     type Timer = Timer;

@@ -10,7 +10,7 @@ use seedbed_core_files::CLUSTER_KEY;
 use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, assignment, print};
 use seedbed_real::deploy::private_files::{create_secrets_folder, kept_key, kept_secret, replace};
-use seedbed_real::deploy::{ClusterPlan, NodePlan};
+use seedbed_real::deploy::{ClusterPlan, NodePlan, record_first_versions};
 use seedbed_runner::run::Registry;
 
 use super::backup::{Source, remarks};
@@ -94,7 +94,7 @@ impl Found {
         let shared = Shared { name, services, limits: file.limits, faults: file.faults };
         let additions = Additions::of_cluster(&plan).clone();
         let founding = Founding { shared, additions, authority: None, token: FirstToken::Derived };
-        self.first.equip(founding, addresses)?;
+        self.first.equip(founding, addresses, registry)?;
         print(&self.first.next_steps(registry)?)?;
         self.first.machine.run(registry)
     }
@@ -131,7 +131,7 @@ impl Restore {
         let about_token = describe_token(&token, &dir.join(TOKEN_FILE));
         let additions = settings.additions.clone();
         let founding = Founding { shared, additions, authority: settings.authority.clone(), token };
-        self.first.equip(founding, addresses)?;
+        self.first.equip(founding, addresses, registry)?;
         let next_steps = self.first.next_steps(registry)?;
         target.commit()?;
         print(&format!(
@@ -185,6 +185,7 @@ impl FirstMachine {
         &self,
         Founding { shared, additions, authority, token }: Founding,
         addresses: Addresses,
+        registry: &Registry,
     ) -> Result<()> {
         let machine = &self.machine;
         let file = shared.first_node(&addresses.peers, kept_key(&machine.dir.join("key"))?.public());
@@ -196,6 +197,7 @@ impl FirstMachine {
             (None, _) => Protection::Unsaid,
         };
         replace(&machine.dir.join(FOUNDED), b"")?;
+        record_first_versions(&machine.dir, &file, registry)?;
         machine.equip(file, &additions, addresses, &protection, token)
     }
 

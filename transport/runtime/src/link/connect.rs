@@ -71,10 +71,9 @@ impl LinkState {
             node: config.me,
             life: config.life,
             lane,
-            credits: config.limits.bulk_credits,
             oldest: config.oldest.max(self.peers.oldest_version()),
             services: self.peers.services().clone(),
-            windows: Some(Windows::new(&config.limits)),
+            windows: Windows::new(&config.limits),
             instance: self.peers.instance(),
         }
     }

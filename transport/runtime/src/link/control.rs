@@ -14,11 +14,9 @@ pub(super) const HELLO: u8 = KIND_LINK_MIN;
 pub(super) const REFUSE: u8 = KIND_LINK_MIN + 1;
 /// A keepalive without a body.
 pub(super) const PING: u8 = KIND_LINK_MIN + 2;
-/// A grant of credits: the number of further bulk frames that may be sent, as a little-endian u32.
-pub(super) const CREDIT: u8 = KIND_LINK_MIN + 3;
 /// A summary of the sender's state, for the cluster's status.
 pub(super) const SUMMARY: u8 = KIND_LINK_MIN + 4;
-/// The frame kind of a [`Grant`]. This kind and the following ones are sent only if both hellos name windows.
+/// The frame kind of a [`Grant`].
 pub(super) const GRANT: u8 = KIND_LINK_MIN + 5;
 /// The frame kind of a [`Fragment`].
 pub(super) const FRAGMENT: u8 = KIND_LINK_MIN + 6;
@@ -74,8 +72,4 @@ pub(super) fn push_frame(kind: u8, body: &[u8], out: &mut Vec<u8>) {
 /// Parses a link frame. Returns `None` if it is incomplete, damaged or too long.
 pub(super) fn parse_frame(bytes: &[u8]) -> Option<Sealed<'_>> {
     frame::open(bytes).ok().filter(|sealed| sealed.size <= LINK_FRAME_MAX)
-}
-
-pub(super) fn decode_credits(body: &[u8]) -> Option<u32> {
-    body.try_into().ok().map(u32::from_le_bytes)
 }

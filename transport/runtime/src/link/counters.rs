@@ -42,7 +42,7 @@ pub enum Count {
     Dead,
     /// Connections ended because the peer accepted no data for too long.
     Stalled,
-    /// Connections ended because the peer violated flow control, for example by exceeding its credits.
+    /// Connections ended because the peer violated flow control, for example by exceeding its window.
     Overdrawn,
     /// Connections ended because a newer one replaced them.
     Replaced,

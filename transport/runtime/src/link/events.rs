@@ -128,7 +128,7 @@ pub enum DisconnectReason {
     /// The peer accepted no data for too long.
     #[error("the other node accepted no data for too long")]
     Stalled,
-    /// The peer violated flow control, for example by exceeding its window or credits, or by granting back more than was in use.
+    /// The peer violated flow control, for example by exceeding its window, or by granting back more than was in use.
     #[error("the other node violated flow control")]
     Overdrawn,
     /// A newer connection with the peer replaced this one.

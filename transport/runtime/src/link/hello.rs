@@ -10,11 +10,11 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use super::control::{self, HELLO, LINK_FRAME_MAX, REFUSE};
 use super::window::Windows;
 
-/// The version of the link protocol: framing, hello, link frames and credits. Since version 2, a frame's check covers only its header.
+/// The version of the link protocol: framing, hello, link frames and windows. Since version 2, a frame's check covers only its header.
 const LINK_VERSION: u16 = 2;
 
 /// The first message of each end of a connection: its identity, versions and flow control limits.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct Hello {
     pub(super) cluster: String,
     pub(super) protocol: String,
@@ -22,22 +22,23 @@ pub(super) struct Hello {
     pub(super) node: NodeId,
     pub(super) life: Life,
     pub(super) lane: Lane,
-    /// The initial credits: how many bulk frames the sender of the hello accepts before it has to grant more.
-    pub(super) credits: u32,
-    /// The oldest protocol version with which the sender works. It is encoded after the fields above, because earlier releases did not send
-    /// it, and worked only with their own version.
-    #[serde(skip)]
+    /// The oldest protocol version with which the sender works.
     pub(super) oldest: u16,
-    /// The versions of each service, if the sender is a node of a cloud. They are encoded after `oldest`.
-    #[serde(skip)]
+    /// The versions of each service, if the sender is a node of a cloud.
     pub(super) services: Vec<ServiceVersions>,
-    /// The sender's receive windows, encoded after `services`. Earlier releases neither send nor read them, and use `credits`.
-    #[serde(skip)]
-    pub(super) windows: Option<Windows>,
-    /// The instance id of the sender's process, if that accepts [signals](super::signals). It is encoded last.
-    #[serde(skip)]
+    /// The sender's receive windows.
+    pub(super) windows: Windows,
+    /// The instance id of the sender's process, if that accepts [signals](super::signals).
     pub(super) instance: Option<u64>,
 }
+
+/// The start of an encoded [`Hello`], which every release sends: cluster, protocol, version, node, life and lane. Its last number
+/// served a flow control that no peer uses any more.
+type Head = (String, String, u16, NodeId, Life, Lane, u32);
+/// The rest: `oldest`, `services`, `windows` and `instance`.
+type Tail = (u16, Vec<ServiceVersions>, Option<Windows>, Option<u64>);
+/// What [`Head`] ends with, as by default in earlier releases.
+const UNUSED_CREDITS: u32 = 2;
 
 /// The versions of one service with which a node works.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
@@ -63,7 +64,9 @@ pub enum HelloError {
     #[error("the refusing node runs the protocol `{0}`")]
     Protocol(String),
     /// The two nodes run incompatible versions of the protocol, or of a service.
-    #[error("the refusing node runs version {0} of the protocol, which does not work with this one")]
+    #[error(
+        "the refusing node runs version {0} of the protocol, which does not work with this one. {UPGRADE_ADVICE}"
+    )]
     Version(u16),
     /// The node named in the hello is not the one that authenticated, or not the one that was dialled.
     #[error("{0} has a different key, or is not the expected node")]
@@ -77,7 +80,12 @@ pub enum HelloError {
     /// The first frame is not a valid hello.
     #[error("the first frame is not a valid hello")]
     Nonsense,
+    /// The hello is that of a release which lacks today's flow control.
+    #[error("the other node runs an old release of Seedbed. {UPGRADE_ADVICE}")]
+    OldRelease,
 }
+
+const UPGRADE_ADVICE: &str = "A rolling upgrade works only from the previous release: stop all nodes, install the same release on each, and start them";
 
 /// Why a connection could not be established.
 #[derive(Debug)]
@@ -165,11 +173,11 @@ fn find_mismatch(me: &Hello, other: &Hello) -> Option<HelloError> {
 }
 
 async fn send_hello<S: AsyncWrite + Unpin>(stream: &mut S, me: &Hello) -> Result<(), ConnectError> {
-    let body = postcard::to_extend(
-        &(me, me.oldest, &me.services, me.windows, me.instance),
-        LINK_VERSION.to_le_bytes().to_vec(),
-    );
-    let body = body.unwrap_or_default();
+    let Hello { cluster, protocol, version, node, life, lane, oldest, services, windows, instance } =
+        me.clone();
+    let head: Head = (cluster, protocol, version, node, life, lane, UNUSED_CREDITS);
+    let tail: Tail = (oldest, services, Some(windows), instance);
+    let body = postcard::to_extend(&(head, tail), LINK_VERSION.to_le_bytes().to_vec()).unwrap_or_default();
     write_frame(stream, HELLO, &body).await
 }
 
@@ -225,7 +233,7 @@ fn decode_first_frame(kind: u8, body: &[u8]) -> FirstFrame {
             Some((version, _)) if u16::from_le_bytes(*version) != LINK_VERSION => {
                 FirstFrame::Invalid(HelloError::Link(LINK_VERSION))
             }
-            Some((_, rest)) => decode_hello(rest).map_or(invalid, FirstFrame::Hello),
+            Some((_, rest)) => decode_hello(rest).map_or_else(FirstFrame::Invalid, FirstFrame::Hello),
             None => invalid,
         },
         REFUSE => decode_refusal(body).map_or(invalid, FirstFrame::Refusal),
@@ -233,16 +241,13 @@ fn decode_first_frame(kind: u8, body: &[u8]) -> FirstFrame {
     }
 }
 
-fn decode_hello(body: &[u8]) -> Option<Hello> {
-    let (hello, rest): (Hello, _) = postcard::take_from_bytes(body).ok()?;
-    let (oldest, rest) =
-        if rest.is_empty() { (hello.version, rest) } else { postcard::take_from_bytes(rest).ok()? };
-    let (services, rest) =
-        if rest.is_empty() { (Vec::new(), rest) } else { postcard::take_from_bytes(rest).ok()? };
-    let (windows, rest) =
-        if rest.is_empty() { (None, rest) } else { postcard::take_from_bytes(rest).ok()? };
-    let instance = if rest.is_empty() { None } else { postcard::from_bytes(rest).ok()? };
-    Some(Hello { oldest, services, windows, instance, ..hello })
+fn decode_hello(body: &[u8]) -> Result<Hello, HelloError> {
+    let ((cluster, protocol, version, node, life, lane, _), rest): (Head, _) =
+        postcard::take_from_bytes(body).map_err(|_| HelloError::Nonsense)?;
+    let Ok((oldest, services, Some(windows), instance)): Result<Tail, _> = postcard::from_bytes(rest) else {
+        return Err(HelloError::OldRelease);
+    };
+    Ok(Hello { cluster, protocol, version, node, life, lane, oldest, services, windows, instance })
 }
 
 pub(super) fn decode_refusal(body: &[u8]) -> Option<HelloError> {

@@ -21,7 +21,7 @@ pub(super) struct Outbox {
     queues: Mutex<Queues>,
     queued_bytes: AtomicUsize,
     is_open: AtomicBool,
-    /// Wakes the writer when it may have something to send: queued frames, credits or other link frames.
+    /// Wakes the writer when it may have something to send: queued frames, grants or other link frames.
     pub(super) wake_writer: Notify,
 }
 

@@ -111,7 +111,7 @@ pub struct Config {
     pub bulk_runtime: Option<tokio::runtime::Handle>,
 }
 
-/// Maximum number of queued inputs without flow control, such as reachability changes. Beyond it, the connections' readers wait.
+/// Maximum number of queued reachability changes, which have no flow control. Beyond it, the connections wait.
 const INBOX_PERMITS: usize = 64;
 const UNSHARED_LINK_SERVICE_NUMBER: u16 = 0;
 const CONSECUTIVE_CONTROL_INPUTS_MAX: u32 = 16;
@@ -143,7 +143,7 @@ pub(super) struct LinkState {
     /// The queue of control frames and reachability changes. Each entry holds a part of a window or a permit, which bounds the queue.
     pub(super) control_inbox: mpsc::UnboundedSender<QueuedIncoming>,
     permits: Arc<Semaphore>,
-    /// The queue of received bulk frames. Only windows or credits bound it.
+    /// The queue of received bulk frames. Only windows bound it.
     pub(super) bulk_inbox: mpsc::UnboundedSender<Incoming>,
     pub(super) stage: watch::Receiver<ShutdownStage>,
 }

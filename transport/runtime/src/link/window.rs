@@ -1,7 +1,7 @@
 //! Flow control at the receiver. It bounds the memory that a peer's frames occupy until the node releases them.
 //!
 //! Each service has a window of bytes on each lane, as a stream of HTTP/2 has. A frame may begin while any of the window
-//! is left, so a frame of any size fits. A peer whose hello names no windows has credits for bulk frames instead.
+//! is left, so a frame of any size fits.
 
 use std::sync::Arc;
 use std::sync::atomic::{
@@ -43,21 +43,12 @@ impl Windows {
     }
 }
 
-/// The unit in which a window is measured.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(super) enum FlowUnit {
-    /// The bulk frames of all services.
-    Frames,
-    /// The bytes of this service.
-    BytesOf(u16),
-}
-
 /// The usage of one receive window by one connection.
 #[derive(Debug)]
 pub(super) struct WindowAccount {
     peer: Arc<Peer>,
     lane: Lane,
-    pub(super) unit: FlowUnit,
+    pub(super) service: u16,
     window: usize,
     /// The amount that has been received and not yet granted back.
     used: AtomicUsize,
@@ -66,8 +57,8 @@ pub(super) struct WindowAccount {
 }
 
 impl WindowAccount {
-    pub(super) fn new(peer: Arc<Peer>, lane: Lane, unit: FlowUnit, window: usize) -> Self {
-        Self { peer, lane, unit, window, used: AtomicUsize::new(0), released: AtomicUsize::new(0) }
+    pub(super) fn new(peer: Arc<Peer>, lane: Lane, service: u16, window: usize) -> Self {
+        Self { peer, lane, service, window, used: AtomicUsize::new(0), released: AtomicUsize::new(0) }
     }
 
     /// Charges `cost` to the window until the guard is dropped. Returns `None` if the peer had already exhausted the window.
@@ -102,12 +93,6 @@ impl WindowAccount {
 pub(super) struct WindowGuard {
     account: Arc<WindowAccount>,
     cost: usize,
-}
-
-impl WindowGuard {
-    pub(super) fn unit(&self) -> FlowUnit {
-        self.account.unit
-    }
 }
 
 impl Drop for WindowGuard {

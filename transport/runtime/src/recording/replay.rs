@@ -163,7 +163,7 @@ fn is_replayable<P: Protocol>(
     policies: &Policies,
 ) -> bool {
     let version = reader.life.version;
-    if !(P::OLDEST..P::VERSION).contains(&version) {
+    if !(P::EARLIEST..P::VERSION).contains(&version) {
         return version == P::VERSION;
     }
     let Ok(config) = configure(&reader.life.about) else { return false };

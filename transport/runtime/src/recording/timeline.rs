@@ -70,7 +70,7 @@ impl Cursor {
     fn open<P: Protocol>(folder: &std::path::Path, (node, life): LifeId) -> Result<Self, RecordingError> {
         let reader = Reader::open(folder, node, life)?;
         let (then, now) = (reader.life.version, P::VERSION);
-        if !(P::OLDEST..=now).contains(&then) {
+        if !(P::EARLIEST..=now).contains(&then) {
             return Err(reader.unusable(format!(
                 "recorded with version {then} of the protocol, but this program has version {now}"
             )));

@@ -16,7 +16,7 @@ fn a_collection_gains_atomic_fields_after_the_upgrade_and_loses_none() {
     let mut net = Net::new(2, &parameters(Method::Auto));
     net.put(A, 1, r#"{"s":{"Run":{"n":1}}}"#);
     net.sync(A, B);
-    net.version = Replica::OLDEST;
+    net.version = Replica::EARLIEST;
     assert!(matches!(declare(&mut net, &["/s"]), Reply::Refused(Refusal::BadJson(_))));
     net.version = Replica::VERSION;
     assert_eq!(declare(&mut net, &["/s"]), Reply::Done);

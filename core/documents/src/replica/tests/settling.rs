@@ -43,7 +43,7 @@ fn a_removed_field_waits_for_all_members_and_their_upgrade() {
     let backup = net.logs[C].clone();
     settle(&mut net, &[A, B]);
     assert!(!collects_at_next_patch(&mut net));
-    net.version = Replica::OLDEST;
+    net.version = Replica::EARLIEST;
     settle(&mut net, &ALL);
     assert!(!collects_at_next_patch(&mut net));
     net.version = Replica::VERSION;

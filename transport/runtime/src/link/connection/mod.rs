@@ -27,7 +27,7 @@ use super::hello::Hello;
 use super::outbox::Outbox;
 use super::peers::{Epoch, Peer};
 use super::stream::{LinkState, Session, ShutdownStage};
-use super::window::{FlowUnit, WindowAccount};
+use super::window::WindowAccount;
 use reader::Reader;
 use writer::Writer;
 
@@ -38,10 +38,8 @@ struct Connection<'a> {
     shared: &'a LinkState,
     peer: &'a Arc<Peer>,
     lane: Lane,
-    /// The peer's receive window for each service, in bytes. A peer without one supports neither fragments nor marks.
-    peer_window: Option<usize>,
-    /// The number of bulk frames that a peer without windows accepts before it grants more credits.
-    peer_credits: usize,
+    /// The peer's receive window for each service, in bytes.
+    peer_window: usize,
     /// The state of flow and congestion control. Only the loops of this task lock it, so it is never contended.
     flow: Mutex<FlowState>,
     started_at: Instant,
@@ -52,16 +50,14 @@ struct Connection<'a> {
     frame_start_ms: AtomicU64,
     /// The time since which a pending write has made no progress, plus 1. It is 0 without such a write.
     write_start_ms: AtomicU64,
-    /// Whether the reader waits for an inbox permit. The timeouts for reading are suspended meanwhile.
-    is_backpressured: AtomicBool,
     is_ping_due: AtomicBool,
 }
 
 /// The state of flow and congestion control, which the reader and the writer share.
 struct FlowState {
     congestion: Controller,
-    /// How much of the peer's windows this end has used.
-    spent: BTreeMap<FlowUnit, usize>,
+    /// How much of the peer's window for each service this end has used.
+    spent: BTreeMap<u16, usize>,
     /// How much of this end's windows the peer has used.
     accounts: Vec<Arc<WindowAccount>>,
     /// The acknowledgement of the peer's latest congestion mark, until it is sent.
@@ -69,8 +65,8 @@ struct FlowState {
 }
 
 impl FlowState {
-    fn window_spent_mut(&mut self, unit: FlowUnit) -> &mut usize {
-        self.spent.entry(unit).or_default()
+    fn window_spent_mut(&mut self, service: u16) -> &mut usize {
+        self.spent.entry(service).or_default()
     }
 }
 
@@ -122,15 +118,13 @@ impl<'a> Connection<'a> {
             shared,
             peer,
             lane: hello.lane,
-            peer_window: hello.windows.map(|windows| windows.of_lane(hello.lane)),
-            peer_credits: hello.credits as usize,
+            peer_window: hello.windows.of_lane(hello.lane),
             flow: Mutex::new(flow),
             started_at: Instant::now(),
             last_read_ms: AtomicU64::new(0),
             last_write_ms: AtomicU64::new(0),
             frame_start_ms: AtomicU64::new(0),
             write_start_ms: AtomicU64::new(0),
-            is_backpressured: AtomicBool::new(false),
             is_ping_due: AtomicBool::new(false),
         }
     }
@@ -169,18 +163,14 @@ impl<'a> Connection<'a> {
         self.lane == Lane::Bulk && self.shared.config.bulk_runtime.is_none()
     }
 
-    fn uses_credits(&self) -> bool {
-        self.peer_window.is_none() && self.lane == Lane::Bulk
-    }
-
     fn outbox(&self) -> &Outbox {
         &self.peer.lane(self.lane).outbox
     }
 
-    /// Handles a grant or credit, by which the peer returns `amount` of a window. Fails if that is more than this end has spent.
-    fn on_window_update(&self, unit: FlowUnit, amount: u32) -> Result<(), DisconnectReason> {
+    /// Handles a grant, by which the peer returns `amount` of a window. Fails if that is more than this end has spent.
+    fn on_window_update(&self, service: u16, amount: u32) -> Result<(), DisconnectReason> {
         let mut flow = lock(&self.flow);
-        let spent = flow.spent.get_mut(&unit).ok_or(DisconnectReason::Overdrawn)?;
+        let spent = flow.spent.get_mut(&service).ok_or(DisconnectReason::Overdrawn)?;
         *spent = spent.checked_sub(amount as usize).ok_or(DisconnectReason::Overdrawn)?;
         self.outbox().wake_writer.notify_one();
         Ok(())
@@ -202,11 +192,10 @@ impl<'a> Connection<'a> {
                 0 => Duration::ZERO,
                 start => Duration::from_millis((now + 1).saturating_sub(start)),
             };
-            let is_backpressured = self.is_backpressured.load(Relaxed);
-            if !is_backpressured && lasts(&self.frame_start_ms) > frame {
+            if lasts(&self.frame_start_ms) > frame {
                 return DisconnectReason::SlowFrame;
             }
-            if !is_backpressured && since(&self.last_read_ms) > dead {
+            if since(&self.last_read_ms) > dead {
                 return DisconnectReason::Dead;
             }
             let overdue = lock(&self.flow).congestion.ack_overdue_by(clock_seconds());

@@ -13,13 +13,12 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 
 use super::{Connection, PIECE_BYTES_MAX, clock_seconds, lock};
 use crate::link::control::{
-    self, ACK, Ack, CREDIT, FRAGMENT, Fragment, GRANT, Grant, LINK_FRAME_MAX, MARK, PING, REFUSE, SIGNAL,
-    SUMMARY,
+    self, ACK, Ack, FRAGMENT, Fragment, GRANT, Grant, LINK_FRAME_MAX, MARK, PING, REFUSE, SIGNAL, SUMMARY,
 };
 use crate::link::frame_head::{self, FrameHead};
 use crate::link::hello::decode_refusal;
 use crate::link::stream::{ShutdownStage, frame_max};
-use crate::link::window::{FRAME_OVERHEAD, FlowUnit, WindowAccount, WindowGuard, Windows};
+use crate::link::window::{FRAME_OVERHEAD, WindowAccount, Windows};
 use crate::link::{Count, DisconnectReason, Frames, Incoming};
 
 /// The size of the read buffer. A longer frame gets a buffer of its own.
@@ -70,7 +69,7 @@ impl<'a> Reader<'a> {
         let mut since_yield = 0;
         let mut read = 0;
         loop {
-            if let Err(why) = self.process_buffer().await {
+            if let Err(why) = self.process_buffer() {
                 return why;
             }
             self.record_progress(read);
@@ -125,10 +124,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Handles all complete frames in the buffer, and moves the bytes of partial frames to their own buffers.
-    async fn process_buffer(&mut self) -> Result<(), DisconnectReason> {
+    fn process_buffer(&mut self) -> Result<(), DisconnectReason> {
         loop {
             if let Some(expected) = self.expected.take() {
-                self.continue_frame(expected).await?;
+                self.continue_frame(expected)?;
             }
             let Some(size) = frame_head::size(&self.buffer) else { return Ok(()) };
             self.check_size(size)?;
@@ -146,7 +145,7 @@ impl<'a> Reader<'a> {
                 // This frame would overtake the partial frame of its service.
                 return Err(DisconnectReason::Damaged);
             } else if self.buffer.len() >= size {
-                self.deliver_frame_run(head).await?;
+                self.deliver_frame_run(head)?;
             } else if size >= BUFFER_FREE_MIN {
                 self.expect_bytes(head.service, size, size)?;
             } else {
@@ -167,23 +166,22 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Delivers the first frame in the buffer, together with the following frames of the same service unless credits are in use.
-    async fn deliver_frame_run(&mut self, first: FrameHead) -> Result<(), DisconnectReason> {
-        let limit = if self.connection.uses_credits() { 1 } else { usize::MAX };
+    /// Delivers the first frame in the buffer, together with the following frames of the same service.
+    fn deliver_frame_run(&mut self, first: FrameHead) -> Result<(), DisconnectReason> {
         let size_max = self.frame_max();
         let in_run = |head: &FrameHead| {
             head.service == first.service && head.kind < KIND_LINK_MIN && head.size <= size_max
         };
         let mut count = 0;
         let mut size = 0;
-        for head in frame_head::parse_all(&self.buffer).take_while(in_run).take(limit) {
+        for head in frame_head::parse_all(&self.buffer).take_while(in_run) {
             count += 1;
             size += head.size;
         }
         // The bytes are copied, so that a short queued frame does not keep the whole buffer in memory.
         let bytes = Bytes::copy_from_slice(&self.buffer[..size]);
         self.buffer.advance(size);
-        self.deliver(first.service, bytes, count).await
+        self.deliver(first.service, bytes, count)
     }
 
     /// Assigns the next `length` bytes of the stream to the service's partial frame, of which `missing` bytes have not arrived yet.
@@ -202,7 +200,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    async fn continue_frame(
+    fn continue_frame(
         &mut self,
         ExpectedBytes { service, length }: ExpectedBytes,
     ) -> Result<(), DisconnectReason> {
@@ -221,37 +219,29 @@ impl<'a> Reader<'a> {
             if !frame_head::parse(&bytes).is_some_and(is_as_announced) {
                 return Err(DisconnectReason::Damaged);
             }
-            self.deliver(service, bytes.into(), 1).await?;
+            self.deliver(service, bytes.into(), 1)?;
         }
         Ok(())
     }
 
-    /// Delivers `count` frames, or drops them if the receive window has no room. Frames without flow control first wait for a permit.
-    async fn deliver(&self, service: u16, bytes: Bytes, count: usize) -> Result<(), DisconnectReason> {
+    /// Delivers `count` frames, or drops them if the receive window has no room.
+    fn deliver(&self, service: u16, bytes: Bytes, count: usize) -> Result<(), DisconnectReason> {
         let connection = self.connection;
         let Connection { shared, lane, .. } = *connection;
         connection.frame_start_ms.store(0, Relaxed);
-        let mut guard: Option<Arc<WindowGuard>> = None;
-        let mut permit = None;
-        if let Some(account) = self.account_for(service)? {
-            let has_room = self.has_room(&account);
-            let cost =
-                if account.unit == FlowUnit::Frames { count } else { bytes.len() + count * FRAME_OVERHEAD };
-            guard = Some(Arc::new(account.charge(cost).ok_or(DisconnectReason::Overdrawn)?));
-            if !has_room {
-                shared.counters.add(Count::DroppedFull, count as u64);
-                return Ok(());
-            }
-        } else {
-            connection.is_backpressured.store(true, Relaxed);
-            permit = shared.acquire_permit().await;
-            connection.last_read_ms.store(connection.age_ms(), Relaxed);
-            connection.is_backpressured.store(false, Relaxed);
+        let account = self.account_for(service)?;
+        let has_room = self.has_room(&account);
+        let guard =
+            account.charge(bytes.len() + count * FRAME_OVERHEAD).ok_or(DisconnectReason::Overdrawn)?;
+        if !has_room {
+            shared.counters.add(Count::DroppedFull, count as u64);
+            return Ok(());
         }
+        let guard = Some(Arc::new(guard));
         let incoming = Incoming::Frames(Frames { from: connection.peer.node, lane, bytes, guard });
         // Sending fails once the link is closed, which is ignored.
         match lane {
-            Lane::Control => drop(shared.control_inbox.send((incoming, permit))),
+            Lane::Control => drop(shared.control_inbox.send((incoming, None))),
             Lane::Bulk => drop(shared.bulk_inbox.send(incoming)),
         }
         Ok(())
@@ -261,75 +251,60 @@ impl<'a> Reader<'a> {
     /// and reconnecting must not let a peer add to what the node holds.
     fn has_room(&self, account: &WindowAccount) -> bool {
         let old_accounts =
-            self.old_accounts.iter().filter_map(Weak::upgrade).filter(|old| old.unit == account.unit);
+            self.old_accounts.iter().filter_map(Weak::upgrade).filter(|old| old.service == account.service);
         account.unreleased() + old_accounts.map(|old| old.unreleased()).sum::<usize>() < self.receive_window()
     }
 
     fn receive_window(&self) -> usize {
-        let limits = &self.connection.shared.config.limits;
-        if self.connection.uses_credits() {
-            limits.bulk_credits as usize
-        } else {
-            Windows::new(limits).of_lane(self.connection.lane)
-        }
+        Windows::new(&self.connection.shared.config.limits).of_lane(self.connection.lane)
     }
 
-    /// Finds or opens the account to which a service's frames are charged. The control lane of a peer without windows has none.
-    fn account_for(&self, service: u16) -> Result<Option<Arc<WindowAccount>>, DisconnectReason> {
-        let Connection { shared, peer, lane, peer_window, .. } = *self.connection;
-        let unit = match (peer_window, lane) {
-            (Some(_), _) => FlowUnit::BytesOf(service),
-            (None, Lane::Bulk) => FlowUnit::Frames,
-            (None, Lane::Control) => return Ok(None),
-        };
+    /// Finds or opens the account to which a service's frames are charged.
+    fn account_for(&self, service: u16) -> Result<Arc<WindowAccount>, DisconnectReason> {
+        let Connection { shared, peer, lane, .. } = *self.connection;
         let mut flow = lock(&self.connection.flow);
-        if let Some(account) = flow.accounts.iter().find(|account| account.unit == unit) {
-            return Ok(Some(Arc::clone(account)));
+        if let Some(account) = flow.accounts.iter().find(|account| account.service == service) {
+            return Ok(Arc::clone(account));
         }
         let mut all = lock(&peer.lane(lane).accounts);
-        let mut units: Vec<FlowUnit> =
-            all.iter().filter_map(Weak::upgrade).map(|account| account.unit).chain([unit]).collect();
-        units.sort_unstable();
-        units.dedup();
-        if units.len() > shared.peers.services().len() + UNKNOWN_SERVICES_MAX {
+        let mut services: Vec<u16> =
+            all.iter().filter_map(Weak::upgrade).map(|account| account.service).chain([service]).collect();
+        services.sort_unstable();
+        services.dedup();
+        if services.len() > shared.peers.services().len() + UNKNOWN_SERVICES_MAX {
             return Err(DisconnectReason::Overdrawn);
         }
-        let account = Arc::new(WindowAccount::new(Arc::clone(peer), lane, unit, self.receive_window()));
+        let account = Arc::new(WindowAccount::new(Arc::clone(peer), lane, service, self.receive_window()));
         all.push(Arc::downgrade(&account));
         flow.accounts.push(Arc::clone(&account));
-        Ok(Some(account))
+        Ok(account)
     }
 
     fn on_link_frame(&mut self, bytes: &[u8]) -> Result<(), DisconnectReason> {
         use DisconnectReason::{Damaged, Overdrawn, RefusedBy};
         let connection = self.connection;
         let outbox = connection.outbox();
-        let has_windows = connection.peer_window.is_some();
         let sealed = control::parse_frame(bytes).ok_or(Damaged)?;
         match sealed.kind {
             PING => {}
             REFUSE => return Err(decode_refusal(sealed.body).map_or(Damaged, RefusedBy)),
             SUMMARY => *lock(&connection.peer.summary) = Some(sealed.body.into()),
             SIGNAL => connection.shared.peers.on_signal(connection.peer, sealed.body),
-            CREDIT => {
-                let credits = control::decode_credits(sealed.body).ok_or(Damaged)?;
-                connection.on_window_update(FlowUnit::Frames, credits)?;
-            }
-            GRANT if has_windows => {
+            GRANT => {
                 let Grant { service, bytes } = control::decode(sealed.body).ok_or(Damaged)?;
-                connection.on_window_update(FlowUnit::BytesOf(service), bytes)?;
+                connection.on_window_update(service, bytes)?;
             }
-            FRAGMENT if has_windows => {
+            FRAGMENT => {
                 let Fragment { service, length, missing } = control::decode(sealed.body).ok_or(Damaged)?;
                 self.expect_bytes(service, length as usize, missing as usize)?;
             }
-            MARK if has_windows => {
+            MARK => {
                 self.marks += 1;
                 lock(&connection.flow).ack =
                     Some(Ack { marks: self.marks, micros: (clock_seconds() * 1e6) as u64 });
                 outbox.wake_writer.notify_one();
             }
-            ACK if has_windows => {
+            ACK => {
                 let Ack { marks, micros } = control::decode(sealed.body).ok_or(Damaged)?;
                 lock(&connection.flow)
                     .congestion

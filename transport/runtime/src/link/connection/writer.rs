@@ -12,9 +12,9 @@ use tokio::io::{AsyncWrite, AsyncWriteExt};
 
 use super::{Connection, FlowState, PIECE_BYTES_MAX, clock_seconds, lock};
 use crate::link::congestion::CanSend;
-use crate::link::control::{self, ACK, CREDIT, FRAGMENT, Fragment, GRANT, Grant, MARK, PING, SUMMARY};
+use crate::link::control::{self, ACK, FRAGMENT, Fragment, GRANT, Grant, MARK, PING, SUMMARY};
 use crate::link::stream::ShutdownStage;
-use crate::link::window::{FRAME_OVERHEAD, FlowUnit};
+use crate::link::window::FRAME_OVERHEAD;
 use crate::link::{Count, DisconnectReason, frame_head};
 
 /// Maximum size up to which pieces are copied into one batch, in bytes. A piece that does not fit is written without copying.
@@ -127,14 +127,13 @@ impl<'a> Writer<'a> {
         self.batch.clear();
         self.batch_link_frames(flow);
         loop {
-            if connection.peer_window.is_some() && flow.congestion.record_mark_if_due(now, ping) {
+            if flow.congestion.record_mark_if_due(now, ping) {
                 control::push_frame(MARK, &[], &mut self.batch);
             }
             if outbox.queued_bytes() == 0 {
                 return NextStep::Idle;
             }
-            let can_send =
-                if connection.peer_window.is_some() { flow.congestion.can_send(now) } else { CanSend::Now };
+            let can_send = flow.congestion.can_send(now);
             let Some(piece) = self.next_piece(flow, can_send == CanSend::Now) else {
                 return match can_send {
                     CanSend::At(time) => NextStep::Pause(Duration::from_secs_f64(time - now)),
@@ -169,12 +168,8 @@ impl<'a> Writer<'a> {
             control::push_frame(SUMMARY, &shared.peers.summary(), out);
         }
         for account in &flow.accounts {
-            match (account.take_grant(), account.unit) {
-                (None, _) => {}
-                (Some(credits), FlowUnit::Frames) => control::push_frame(CREDIT, &credits.to_le_bytes(), out),
-                (Some(bytes), FlowUnit::BytesOf(service)) => {
-                    control::encode(GRANT, &Grant { service, bytes }, out)
-                }
+            if let Some(bytes) = account.take_grant() {
+                control::encode(GRANT, &Grant { service: account.service, bytes }, out);
             }
         }
     }
@@ -193,13 +188,10 @@ impl<'a> Writer<'a> {
                 }
                 service.offset = 0;
             }
-            let length = match connection.peer_window {
-                Some(window) if may_send => service.take_frames_or_fragment(flow, window, &mut self.batch),
-                Some(window) => service.take_express_frames(flow, window),
-                None if connection.uses_credits() => {
-                    service.take_frame_on_credit(flow, connection.peer_credits)
-                }
-                None => service.run.len() - service.offset,
+            let length = if may_send {
+                service.take_frames_or_fragment(flow, connection.peer_window, &mut self.batch)
+            } else {
+                service.take_express_frames(flow, connection.peer_window)
             };
             if length > 0 {
                 if may_send {
@@ -232,13 +224,13 @@ impl<'a> Writer<'a> {
     }
 }
 
-// Each `take_` method returns the length of the next piece, or 0, and charges it to the peer's window or credits.
+// Each `take_` method returns the length of the next piece, or 0, and charges it to the peer's window.
 impl ServiceCursor {
     /// Takes whole frames if they fit into a piece, or else a fragment, whose header it appends to `out`.
     fn take_frames_or_fragment(&mut self, flow: &mut FlowState, window: usize, out: &mut Vec<u8>) -> usize {
         let limit = flow.congestion.piece_size().min(PIECE_BYTES_MAX);
         if self.missing == 0 {
-            let spent = flow.window_spent_mut(FlowUnit::BytesOf(self.number));
+            let spent = flow.window_spent_mut(self.number);
             let length = self.take_whole_frames(limit, spent, window);
             if length > 0 || *spent >= window {
                 return length;
@@ -263,7 +255,7 @@ impl ServiceCursor {
         }
         let length = self.take_whole_frames(
             EXPRESS_BYTES_PER_RTT_MAX - self.express_spent,
-            flow.window_spent_mut(FlowUnit::BytesOf(self.number)),
+            flow.window_spent_mut(self.number),
             window,
         );
         self.express_spent += length;
@@ -283,15 +275,6 @@ impl ServiceCursor {
             }
         }
         length
-    }
-
-    fn take_frame_on_credit(&self, flow: &mut FlowState, credits: usize) -> usize {
-        let spent = flow.window_spent_mut(FlowUnit::Frames);
-        if *spent >= credits {
-            return 0;
-        }
-        *spent += 1;
-        self.next_frame_size()
     }
 
     fn next_frame_size(&self) -> usize {

@@ -24,9 +24,6 @@ use crate::{Error, Node, Refusal, System};
 /// How long a replica that has not synced yet waits before it creates a collection. The others may have it already, and the later
 /// schema would replace theirs.
 const SYNC_WAIT: Duration = Duration::from_secs(2);
-/// A new node needs a moment to learn that all members read atomic fields.
-const UPGRADE_PAUSE: Duration = Duration::from_millis(100);
-const UPGRADE_PAUSES_MAX: u32 = 100;
 
 impl Node {
     /// The collection of this name, with whatever schema it has. If this replica lacks it, it is created with the default schema.
@@ -89,16 +86,9 @@ impl Node {
 /// Creates a collection, or adds atomic fields to it. Does nothing if its schema differs in another way.
 async fn create(lives: &Lives, name: &Name, schema: &seedbed_core_documents::Schema) -> Result<(), Error> {
     let command = Command::CreateCollection { collection: name.clone(), schema: schema.clone() };
-    let mut pauses = 0;
-    loop {
-        match write(lives, command.clone()).await {
-            Ok(_) | Err(Error::Refused(Refusal::CollectionExists)) => return Ok(()),
-            // The schema is valid, so only the versions of the members are against it.
-            Err(Error::Refused(Refusal::BadJson(_))) if pauses < UPGRADE_PAUSES_MAX => pauses += 1,
-            Err(Error::Refused(Refusal::BadJson(why))) => return Err(Error::Unavailable(why)),
-            Err(error) => return Err(error),
-        }
-        tokio::time::sleep(UPGRADE_PAUSE).await;
+    match write(lives, command).await {
+        Ok(_) | Err(Error::Refused(Refusal::CollectionExists)) => Ok(()),
+        Err(error) => Err(error),
     }
 }
 

@@ -1,7 +1,6 @@
 //! What is written: collections and single documents.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
@@ -18,10 +17,6 @@ use super::condition::{self, Precondition, Write};
 use super::copies::Copies;
 use super::errors;
 use super::target::{self, InCollection, InDocument, Key};
-
-/// The members of a new cluster need a moment to learn that all of them read atomic fields.
-const UPGRADE_PAUSE: Duration = Duration::from_millis(100);
-const UPGRADE_PAUSES_MAX: u32 = 30;
 
 /// What a new collection may say of itself.
 #[derive(Default, Deserialize, Serialize)]
@@ -121,19 +116,9 @@ pub(super) async fn create(
     };
     let schema = plan.schema()?;
     let body = format!("{{\"collection\":\"{collection}\"}}");
-    let command = Command::CreateCollection { collection, schema };
-    let mut pauses = 0;
-    loop {
-        match copies.ask(&api, command.clone()).await? {
-            Reply::Done => return Ok((StatusCode::CREATED, json_text(body)).into_response()),
-            // The schema is valid, so only the versions of the members are against it.
-            Reply::Refused(Refusal::BadJson(_)) if pauses < UPGRADE_PAUSES_MAX => pauses += 1,
-            Reply::Refused(Refusal::BadJson(why)) => {
-                return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, why));
-            }
-            other => return Err(errors::unexpected(other)),
-        }
-        tokio::time::sleep(UPGRADE_PAUSE).await;
+    match copies.ask(&api, Command::CreateCollection { collection, schema }).await? {
+        Reply::Done => Ok((StatusCode::CREATED, json_text(body)).into_response()),
+        other => Err(errors::unexpected(other)),
     }
 }
 

@@ -9,10 +9,10 @@ pub(crate) mod subtrees;
 mod window;
 pub(crate) mod writing;
 
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use axum::http::StatusCode;
-use seedbed_core_files::__private::{ChunkingError, chunking};
+use seedbed_core_files::__private::ChunkingError;
 use seedbed_core_files::{Answer, Command, FileError, Files, Reply};
 use seedbed_core_log::Refusal;
 use seedbed_runtime::__private::ask_transfer;
@@ -23,13 +23,6 @@ use crate::rest::problem;
 
 /// Longer content is encrypted and hashed on another thread.
 const SHORT: usize = 128 << 10;
-
-/// How long a write waits for a new node to learn that all others accept its chunks.
-const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(3);
-/// How often a write asks while it waits for that agreement.
-const AGREEMENT_PAUSE: Duration = Duration::from_millis(100);
-const NOT_UPGRADED: &str = "the policies `chunker` and `deduplication` work once all nodes have run this version of Seedbed: \
-                            start and upgrade the other nodes, or remove the policies";
 
 /// The end of the year 9999.
 const LAST_SECOND: u64 = 253_402_300_799;
@@ -72,20 +65,7 @@ impl From<TransferError> for Problem {
 
 /// Gives the node a command, and returns its reply.
 pub(crate) async fn submit(api: &Api, command: Command) -> Result<Reply, Problem> {
-    if !matches!(command, Command::Write(..)) || chunking(api.config()).is_none() {
-        return ask_transfer(api, command).await;
-    }
-    let began = Instant::now();
-    loop {
-        match ask_transfer(api, command.clone()).await? {
-            Reply::Refused(FileError::Log(Refusal::TooNew)) => {}
-            reply => return Ok(reply),
-        }
-        if began.elapsed() >= AGREEMENT_TIMEOUT {
-            return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, NOT_UPGRADED));
-        }
-        tokio::time::sleep(AGREEMENT_PAUSE).await;
-    }
+    ask_transfer(api, command).await
 }
 
 pub(crate) async fn ask(api: &Api, command: impl Into<Command>) -> Result<Answer, Problem> {

@@ -199,12 +199,6 @@ impl From<FileError> for Error {
             FileError::Version(_) => {
                 return Self::new(Code::PreconditionFailed, "the condition does not hold");
             }
-            FileError::Log(Refusal::TooNew) => {
-                return Self::new(
-                    Code::ServiceUnavailable,
-                    "S3 works once all nodes run this version of Seedbed",
-                );
-            }
             FileError::Log(Refusal::Busy) => Code::SlowDown,
             FileError::Object(ObjectError::NoBucket) => Code::NoSuchBucket,
             FileError::Object(ObjectError::BucketExists) => Code::BucketAlreadyOwnedByYou,

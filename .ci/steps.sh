@@ -4,13 +4,13 @@
 background_step layers "which crates depend on which, and that builds can share them"
 step_layers() {
     local crate selection
-    for crate in sort settings history contract sim reports runner framework library isolate tokio tracer maelstrom runtime real; do
-        forbid '^seedbed(-core|-system|-scenarios|-transport| )' "seedbed-$crate depends on a protocol" \
+    for crate in sort settings history contract sim reports runner framework library isolate tokio tracer maelstrom transport real; do
+        forbid '^seedbed(-core|-system|-scenarios| )' "seedbed-$crate depends on a protocol" \
             -p "seedbed-$crate" --edges no-dev --target all
     done
     forbid '^seedbed-isolate ' "the command seedbed links the crate that makes keys predictable" -p seedbed --edges no-dev
-    forbid '^(tokio|ring|seedbed-runtime) ' "seedbed-elections depends on the real engine" -p seedbed-elections --edges no-dev
-    forbid '^(tokio|seedbed-runtime) ' "seedbed-cores depends on the real engine" -p seedbed-cores --edges no-dev
+    forbid '^(tokio|ring|seedbed-transport) ' "seedbed-elections depends on the real engine" -p seedbed-elections --edges no-dev
+    forbid '^(tokio|seedbed-transport) ' "seedbed-cores depends on the real engine" -p seedbed-cores --edges no-dev
     forbid '^(seedbed-runner|seedbed-reports|wasmi) ' "the quick tests build more than engines and cores" -p seedbed-quick-tests
 
     for selection in seedbed seedbed-{elections,cores,embed} "seedbed-python --features extension"; do
@@ -87,7 +87,7 @@ step_scripts() {
     lint_python_package
     lint_python_of_servers
     # The page's scripts are one module.
-    cat transport/runtime/src/http/page/*.js systems/*/src/*.js >"$scratch/page.mjs"
+    cat transport/src/http/page/*.js systems/*/src/*.js >"$scratch/page.mjs"
     cp scenarios/runner/src/explain/incident.js "$scratch/incident.mjs"
     cp examples/maelstrom/broadcast.js docs/site/ranking.js "$scratch"
     env --chdir "$scratch" npx --yes oxlint@1.101.0 --deny-warnings page.mjs incident.mjs broadcast.js ranking.js

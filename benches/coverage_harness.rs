@@ -8,10 +8,13 @@
 use std::collections::BTreeMap;
 
 use clap::Parser;
-use seedbed::reports::stats::{Interval, Pool};
-use seedbed::scenarios::format::Document;
-use seedbed::scenarios::run::{Experiment, Precision, Registry, Request, Source, run_all};
-use seedbed_core::contract::splitmix;
+use seedbed_contract::splitmix;
+use seedbed_reports::stats::{Interval, Pool};
+use seedbed_runner::batch::precision::Precision;
+use seedbed_runner::batch::run_all;
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::format::Document;
 
 #[derive(Parser)]
 struct Arguments {
@@ -67,8 +70,8 @@ fn raft(scenario: &str) -> Fallible<Runs> {
     let document = Document::parse("scenario", scenario).map_err(|report| report.render(false))?;
     let request = Request { seeds: Some(POPULATION.to_string().parse()?), ..Request::default() };
     let source = Source::of(document, std::path::Path::new("scenario"));
-    let experiment =
-        Experiment::read(&source, &Registry::ours(), request).map_err(|report| report.render(false))?;
+    let experiment = Experiment::read(&source, &seedbed::protocols::built_in(), request)
+        .map_err(|report| report.render(false))?;
     let mut runs: BTreeMap<u64, Vec<f64>> = BTreeMap::new();
     let samples = run_all(&experiment, &|_| ()).tables.samples;
     for sample in samples.into_iter().filter(|sample| sample.metric == "unavailable_ms" && !sample.censored) {

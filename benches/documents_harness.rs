@@ -6,9 +6,9 @@
 use std::hint::black_box;
 use std::time::Instant;
 
-use seedbed_core::contract::{Dice, Json, Keys, Life, NodeId, Time};
-use seedbed_core::sync::store::{Order, Query};
-use seedbed_core::sync::{DocumentId, Limits, Refusal, Schema, Store};
+use seedbed_contract::{Dice, Json, Keys, Life, NodeId, Time};
+use seedbed_core_documents::store::{Order, Query};
+use seedbed_core_documents::{DocumentId, Limits, Refusal, Schema, Store};
 
 const NAME: &str = "things";
 

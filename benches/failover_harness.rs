@@ -16,9 +16,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use seedbed::scenarios::deploy::{Home, Process, Signals};
-use seedbed::scenarios::run::Registry;
 use seedbed_benches::loaded::{BLOB_SIZE, FRAME_SIZE, LoadedRaft};
+use seedbed_real::Registration;
+use seedbed_real::deploy::{Home, Process, Signals};
 use serde_json::Value;
 use ureq::Agent;
 
@@ -218,7 +218,7 @@ impl Cluster {
     }
 
     fn find_apis(&mut self) -> Fallible<()> {
-        let registry = Registry::ours().with::<LoadedRaft>(LOADED);
+        let registry = Registration::<LoadedRaft>::default().add_to(seedbed::protocols::built_in(), LOADED);
         let home = Home::at(self.folder.join("nodes"));
         let end = Instant::now() + LIMIT;
         loop {

@@ -11,10 +11,10 @@ use seedbed::contract::{
     Context, Duration, Findings, Input, InputOf, Metric, Never, NodeId, Observation, Probe, Protocol,
     Subject, Time, View, Wire,
 };
-use seedbed::sim::distribution::Distribution;
-use seedbed::sim::network::{Link, Network};
-use seedbed::sim::overlay::Generator;
-use seedbed::sim::{JobRunner, Setup, World};
+use seedbed_sim::distribution::Distribution;
+use seedbed_sim::network::{Link, Network};
+use seedbed_sim::overlay::Generator;
+use seedbed_sim::{JobRunner, Setup, World};
 use serde::{Deserialize, Serialize};
 
 /// As in `flood.toml`.

@@ -12,8 +12,8 @@ use std::task::{self, Poll};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use seedbed_core::contract::frame::{self, Header};
-use seedbed_core::contract::{Context, Input, InputOf, Lane, Life, Never, NodeId, Protocol, Wire};
+use seedbed_contract::frame::Header;
+use seedbed_contract::{Context, Input, InputOf, Lane, Life, Never, NodeId, Protocol, Wire, frame};
 use seedbed_transport::Limits;
 use seedbed_transport::clock::Skew;
 use seedbed_transport::host::{Handle, JobRunner, Setup, start};

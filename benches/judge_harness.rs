@@ -10,8 +10,8 @@ use std::io::{self, BufWriter, Write};
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use seedbed_core::contract::splitmix;
-use seedbed_core::history::{Reader, Verdict};
+use seedbed_contract::history::{Reader, Verdict};
+use seedbed_contract::splitmix;
 
 #[derive(Clone, Copy, Parser)]
 struct Arguments {

@@ -8,7 +8,7 @@
 use std::time::Instant;
 
 use seedbed_benches::{gossip, phold, pingpong};
-use seedbed_core::contract::{Duration, Protocol, Time};
+use seedbed_contract::{Duration, Protocol, Time};
 use seedbed_sim::World;
 
 const SEED: u64 = 42;

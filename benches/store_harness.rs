@@ -9,7 +9,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use seedbed_core::contract::Tag;
+use seedbed_contract::Tag;
 use seedbed_transport::store::log::{Log, Options};
 use seedbed_transport::store::{Store, StoreError};
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use seedbed_benches::replicas::{Findings, Replicas, Shape, document, negentropy, reconcile, scatter};
-use seedbed_core::sync::reconcile::{EntrySet, Key, Method, Order, SessionOutcome};
+use seedbed_core_documents::reconcile::{EntrySet, Key, Method, Order, SessionOutcome};
 
 type Done = Result<(), Box<dyn std::error::Error>>;
 

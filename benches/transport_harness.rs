@@ -11,8 +11,8 @@ use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::Arc;
 use std::time::Instant;
 
-use seedbed_core::contract::frame::{self, Header};
-use seedbed_core::contract::{Blob, BlobId, Lane, Life, NodeId, Wire};
+use seedbed_contract::frame::Header;
+use seedbed_contract::{Blob, BlobId, Lane, Life, NodeId, Wire, frame};
 use seedbed_transport::Limits;
 use seedbed_transport::identity::{Member, Roster, SecretKey};
 use seedbed_transport::link::tcp::Tcp;

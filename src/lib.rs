@@ -43,22 +43,31 @@
 //! The four cores are [`scheduler`], [`election`], [`sync`] (database sync) and [`objects`] (chunked storage). The module
 //! [`chunks`] is a model of a published store, with its flaws.
 
+mod cores;
 mod program;
+#[doc(hidden)]
+pub mod protocols;
 #[cfg(all(test, feature = "real", unix))]
 mod reference;
 
+pub use cores::{cache, chunks, election, objects, replication, scheduler, sync};
 pub use program::{Cli, check, check_str, cli, hunt};
-pub use seedbed_core::{
-    cache, choice, chunks, contract, crdt, election, history, objects, ordered, replication, scheduler,
-    settings, sync, variants, written,
+pub use seedbed_core_crdt as crdt;
+pub use seedbed_framework::{
+    Check, Referee, choice, commands, contract, history, ordered, property_test, reports, scenarios,
+    settings, sim, variants, written,
 };
-pub use seedbed_framework::Check;
-pub use seedbed_framework::{Referee, property_test};
 pub use seedbed_library::{Library, check_library, library, opaque};
-pub use seedbed_reports as reports;
-pub use seedbed_scenarios as scenarios;
-pub use seedbed_sim as sim;
 #[cfg(all(feature = "real", unix))]
-pub use seedbed_system_log::{hook::LogAccess, voters};
+pub use seedbed_system_log::{hook::LogAccess, voters::Replicated};
+
+/// Real nodes: their HTTP API, their jobs, and the functions of a cloud.
 #[cfg(all(feature = "real", unix))]
-pub use seedbed_transport as transport;
+pub mod transport {
+    pub use seedbed_real::transport::{host, http};
+
+    /// The functions that `seedbed call` runs.
+    pub mod services {
+        pub use seedbed_system_functions::rest::{Function, Functions, Input, Repeat, sealed};
+    }
+}

@@ -1,42 +1,37 @@
 //! The command line and the tests of a crate that has all built-in protocols in addition to its own.
 
-use std::ffi::OsString;
 use std::path::Path;
-use std::process::ExitCode;
 use std::sync::Arc;
 
-use seedbed_core::contract::Subject;
-use seedbed_core::contract::policy::{Definition, KindOf, Policy};
-use seedbed_core::replication::{Group, MachineSubject};
+use seedbed_contract::Subject;
+use seedbed_core_log::{Group, MachineSubject};
 use seedbed_framework::Check;
-use seedbed_library::Library;
-use seedbed_library::opaque::Program;
-use seedbed_scenarios::run::Registry;
-use seedbed_scenarios::run::guests::Loader;
+#[cfg(all(feature = "real", unix))]
+use seedbed_real::Registration;
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::guests::Loader;
 #[cfg(all(feature = "real", unix))]
 use seedbed_system_log::{hook::LogAccess, voters::Replicated};
 #[cfg(all(feature = "real", unix))]
 use seedbed_transport::{host::JobRunner, http::Resources};
 
+use crate::protocols;
+
 /// The `seedbed` command, with the protocols that it can run.
 #[derive(Debug)]
-pub struct Cli {
-    registry: Registry,
-}
+pub struct Cli(seedbed_framework::Cli);
 
 /// The `seedbed` command with the built-in protocols.
 #[must_use]
 pub fn cli() -> Cli {
-    Cli { registry: Registry::ours().register(seedbed_maelstrom::register) }
+    Cli(commands().register(|_| seedbed_maelstrom::register(protocols::built_in())))
 }
 
 impl Cli {
-    /// Adds a protocol under this name.
-    #[must_use]
-    pub fn protocol<P: Subject>(mut self, name: &'static str) -> Self {
-        self.registry = self.registry.with::<P>(name);
-        self
-    }
+    #[cfg(all(feature = "real", unix))]
+    seedbed_library::cli_methods!(add_protocol, Some(seedbed_real::opaque_driver()));
+    #[cfg(not(all(feature = "real", unix)))]
+    seedbed_library::cli_methods!(add_protocol, None);
 
     /// Adds a state machine that Raft replicates, under this name.
     ///
@@ -62,58 +57,31 @@ impl Cli {
     /// [`machine`](Self::machine).
     #[cfg(all(feature = "real", unix))]
     #[must_use]
-    pub fn protocol_with_log<P: Replicated<Owner>, M: seedbed_core::contract::Machine, Owner: 'static>(
+    pub fn protocol_with_log<P: Replicated<Owner>, M: seedbed_contract::Machine, Owner: 'static>(
         self,
         name: &'static str,
         log: LogAccess<P, M>,
         resources: Resources<P>,
         jobs: JobRunner<P>,
     ) -> Self {
-        Self {
-            registry: self
-                .registry
-                .register(|registry| log.register::<Owner>(registry, name, resources, jobs)),
-        }
+        self.register(|registry| log.register::<Owner>(registry, name, resources, jobs))
     }
 
-    /// Adds the policy `P` of the kind `K`, which is a trait object. `[policy]` can then name it by [`Policy::NAME`].
-    #[must_use]
-    #[track_caller]
-    pub fn policy<K: KindOf<P> + ?Sized, P: Policy>(self) -> Self {
-        let definition = Definition::of::<K, P>();
-        Self { registry: self.registry.register(|registry| registry.with_policy_definition(definition)) }
-    }
-
-    /// Adds a library under this name.
-    #[must_use]
-    pub fn library<L: Library + Send>(self, name: &'static str) -> Self {
-        self.program(name, Program::of::<L>())
-    }
-
-    /// Adds nodes of any opaque kind under this name, such as a library whose clocks are simulated.
-    #[must_use]
-    pub fn program(self, name: &'static str, program: Program) -> Self {
-        #[cfg(all(feature = "real", unix))]
-        let driver = Some(seedbed_real::opaque_driver());
-        #[cfg(not(all(feature = "real", unix)))]
-        let driver = None;
-        Self { registry: self.registry.register(|registry| program.add_to(registry, name, driver)) }
-    }
-
-    /// Adds a protocol under this name, with REST resources for its nodes and services for its jobs.
+    /// Adds a protocol under this name, with REST resources for its nodes and runners for its jobs.
     ///
     /// The module [`http::rest`](seedbed_transport::http::rest) shows how to write resources. A protocol
     /// without resources and job runners of its own takes [`Resources::none`] and [`JobRunner::registered`].
     #[cfg(all(feature = "real", unix))]
     #[must_use]
     pub fn protocol_with<P: Subject>(
-        mut self,
+        self,
         name: &'static str,
         resources: Resources<P>,
-        services: JobRunner<P>,
+        jobs: JobRunner<P>,
     ) -> Self {
-        self.registry = self.registry.with_services(name, resources, services);
-        self
+        self.register(|registry| {
+            Registration::default().resources(resources).jobs(jobs).add_to(registry, name)
+        })
     }
 
     /// Sets the functions of this program that `seedbed call` can run. All nodes of the cloud need the same ones.
@@ -126,25 +94,15 @@ impl Cli {
     /// ```
     #[cfg(all(feature = "real", unix))]
     #[must_use]
-    pub fn functions(self, functions: seedbed_transport::services::Functions) -> Self {
-        Self { registry: self.registry.with_functions(functions) }
-    }
-
-    /// Runs the subcommand in the arguments of this process, and returns its exit code.
-    pub fn run(self) -> ExitCode {
-        self.run_with(std::env::args_os().collect()).into()
-    }
-
-    /// The same with these arguments. The first one is the name of the program.
-    #[must_use]
-    pub fn run_with(self, arguments: Vec<OsString>) -> u8 {
-        commands().register(|_| self.registry.into()).run_with(arguments)
+    pub fn functions(self, functions: seedbed_system_functions::rest::Functions) -> Self {
+        self.register(|registry| seedbed_system_functions::register_with(registry, functions))
     }
 
     /// Lets scenario and cluster files name code in another language.
+    #[doc(hidden)]
     #[must_use]
     pub fn loader(self, loader: Arc<dyn Loader>) -> Self {
-        Self { registry: self.registry.register(|registry| registry.with_loader(loader)) }
+        self.register(|registry| registry.with_loader(loader))
     }
 }
 
@@ -171,7 +129,7 @@ pub(crate) fn commands() -> seedbed_framework::Cli {
 
 #[cfg(not(all(feature = "real", unix)))]
 fn commands() -> seedbed_framework::Cli {
-    simulator().lacking(seedbed_framework::__private::REAL_COMMANDS)
+    simulator().lacking(seedbed_framework::program::REAL_COMMANDS)
 }
 
 /// Tests a protocol with the scenario of a file.
@@ -195,8 +153,15 @@ pub fn hunt<P: Subject>(file: impl AsRef<Path>, runs: u64) {
     check::<P>(file).hunt(runs);
 }
 
-fn registry_with<P: Subject>(name: &'static str) -> seedbed_framework::scenarios::run::Registry {
-    Registry::ours().with::<P>(name).into()
+fn registry_with<P: Subject>(name: &'static str) -> Registry {
+    add_protocol::<P>(protocols::built_in(), name)
+}
+
+fn add_protocol<P: Subject>(registry: Registry, name: &'static str) -> Registry {
+    cfg_select! {
+        all(feature = "real", unix) => Registration::<P>::default().add_to(registry, name),
+        _ => registry.with::<P>(name),
+    }
 }
 
 #[cfg(all(test, feature = "real", unix))]
@@ -207,6 +172,6 @@ mod tests {
         let names = all.get_subcommands().map(|command| command.get_name());
         let mut lacking: Vec<_> = names.filter(|name| simulator.heading_of(name).is_none()).collect();
         lacking.sort_unstable();
-        assert_eq!(lacking, seedbed_framework::__private::REAL_COMMANDS);
+        assert_eq!(lacking, seedbed_framework::program::REAL_COMMANDS);
     }
 }

@@ -6,13 +6,13 @@ use std::hint::black_box;
 use std::sync::Arc;
 
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use seedbed_core::contract::{CommandId, Duration, Time};
-use seedbed_core::scheduler::call::Call;
-use seedbed_core::scheduler::hub::{
+use seedbed_contract::settings::{Bytes, Probability, Rate};
+use seedbed_contract::{CommandId, Duration, Time};
+use seedbed_core_tasks::call::Call;
+use seedbed_core_tasks::hub::{
     Capacity, CopyId, CopyOutcome, Entry, Event, Hub, Needs, Output, Parameters, Rules, Spec, UserId,
 };
-use seedbed_core::scheduler::trust::{self, Comparator, Fixed, Identity, Validation};
-use seedbed_core::settings::{Bytes, Probability, Rate};
+use seedbed_core_tasks::trust::{self, Comparator, Fixed, Identity, Validation};
 
 const TASKS: usize = 50_000;
 const BATCH: usize = 1_000;
@@ -49,7 +49,7 @@ fn prepare(validation: Validation) -> (Hub, Vec<Entry>) {
             speed: Fixed::ONE,
             rate: Rate(1_000_000_000),
         };
-        hub.apply(Time::ZERO, &Entry { draw: 0, event: Event::WorkerJoined { worker, capacity } });
+        hub.apply(Time::ZERO, &Entry { draw: 0, event: Event::Registered { worker, capacity } });
     }
     let submissions = (0..TASKS).step_by(BATCH).map(|first| {
         let tasks = (first..first + BATCH).map(spec).collect();

@@ -5,10 +5,10 @@ use std::time::Duration as Wall;
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use seedbed_benches::{gossip, phold, pingpong};
-use seedbed_core::contract::{Duration, NodeId, Protocol, Subject, Time, View};
-use seedbed_core::election::bully::Bully;
-use seedbed_core::election::raft::Raft;
-use seedbed_core::election::ring::Ring;
+use seedbed_contract::{Duration, NodeId, Protocol, Subject, Time, View};
+use seedbed_core_elections::bully::Bully;
+use seedbed_core_elections::raft::Raft;
+use seedbed_core_elections::ring::Ring;
 use seedbed_sim::fault::Action;
 use seedbed_sim::{JobRunner, Loss, Setup, World};
 

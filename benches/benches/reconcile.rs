@@ -2,7 +2,7 @@
 
 use criterion::{Criterion, criterion_group, criterion_main};
 use seedbed_benches::replicas::{document, scatter};
-use seedbed_core::sync::reconcile::{Entry, EntrySet, Order};
+use seedbed_core_documents::reconcile::{Entry, EntrySet, Order};
 use std::hint::black_box;
 
 const ENTRIES: u64 = 1_000_000;

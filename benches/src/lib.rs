@@ -6,7 +6,7 @@ pub mod replicas;
 
 use std::sync::Arc;
 
-use seedbed_core::contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Wire};
+use seedbed_contract::{Context, Duration, Input, InputOf, Never, NodeId, Protocol, Wire};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::network::{Link, Network};
 use seedbed_sim::{JobRunner, Setup, World};

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use seedbed_core::contract::{
+use seedbed_contract::{
     Blob, Context, Embeds, Findings, Input, InputOf, Lane, Lifted, Never, NodeId, Observation, Probe,
     Protocol, Subject, Tag, View, Wire,
 };
-use seedbed_core::election::Notice;
-use seedbed_core::election::raft::{self, Raft};
+use seedbed_core_elections::raft::Raft;
+use seedbed_core_elections::{Notice, raft};
 use serde::{Deserialize, Serialize};
 
 /// Takes part in elections, and keeps both lanes to every peer full: a fixed number of small messages and blobs is always under
@@ -184,8 +184,8 @@ impl Probe<LoadedRaft> for Unwatched {
 
 #[cfg(test)]
 mod tests {
-    use seedbed_core::contract::Life;
-    use seedbed_core::contract::frame::{self, Header};
+    use seedbed_contract::frame::Header;
+    use seedbed_contract::{Life, frame};
 
     use super::*;
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use seedbed_core::contract::{NodeId, splitmix};
-use seedbed_core::sync::reconcile::{
+use seedbed_contract::{NodeId, splitmix};
+use seedbed_core_documents::reconcile::{
     CollectionKey, Counters, Entry, EntrySet, Method, Options, Order, Session, SessionError, SessionOutcome,
     SessionStep,
 };
-use seedbed_core::sync::{DocumentId, Stamp, Writer};
+use seedbed_core_documents::{DocumentId, Stamp, Writer};
 
 /// A document every ten milliseconds.
 const PACE_MS: u64 = 10;
@@ -172,7 +172,7 @@ pub fn negentropy(replicas: &Replicas) -> Result<(Hashes, Counters), negentropy:
     let mut counters = Counters::default();
     let mut count = |message: &[u8]| {
         counters.messages += 1;
-        counters.bytes += (message.len() + seedbed_core::contract::frame::HEADER_SIZE) as u64;
+        counters.bytes += (message.len() + seedbed_contract::frame::HEADER_SIZE) as u64;
     };
     let mut query = client.initiate()?;
     loop {

@@ -13,10 +13,14 @@ use property_scenario::PropertyTest;
 use seedbed_contract::Subject;
 use seedbed_contract::policy::{Definition, KindOf, Policy};
 use seedbed_contract::settings::Value;
-use seedbed_reports::__private::gaps;
 use seedbed_reports::Experiment as Tables;
+use seedbed_reports::fairness::gaps;
+use seedbed_runner::batch::{Results, run_all};
+use seedbed_runner::common::scratch::Scratch;
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request, Seeds};
 use seedbed_runner::format::{Document, Report};
-use seedbed_runner::run::{Experiment, Registry, Request, Results, Scratch, Seeds, Source, run_all};
+use seedbed_runner::registry::Registry;
 
 /// Tests a protocol with the scenario of a file.
 ///
@@ -139,7 +143,7 @@ impl Check {
         let seeds: Seeds = format!("{}..{}", seeds.start, seeds.end).parse()?;
         self.request.seeds = Some(seeds);
         let (experiment, _) = self.load().map_err(|report| report.render(false))?;
-        let Results { tables, tally } = run_all(&experiment, &|_| ());
+        let Results { tables, tally, .. } = run_all(&experiment, &|_| ());
         tables.inputs().for_each(|input| show(&input));
         tables.warnings().for_each(|warning| show(&format_args!("warning: {warning}")));
         gaps(&tables).for_each(|gap| show(&format_args!("warning: {gap}")));

@@ -8,7 +8,7 @@ use std::process::Command;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use seedbed_runner::run::executor::Executor;
+use seedbed_runner::batch::workers::executor::Executor;
 
 /// What the command would otherwise learn from its process.
 #[derive(Debug)]

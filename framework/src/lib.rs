@@ -15,29 +15,22 @@
 //! }
 //! ```
 
+mod api;
 mod check;
 pub mod commands;
+#[doc(hidden)]
 pub mod embedding;
-mod program;
+#[doc(hidden)]
+pub mod program;
 #[cfg(windows)]
 mod wildcards;
 
+pub use api::{reports, scenarios, sim};
 pub use check::property::property_test;
+#[doc(hidden)]
+pub use check::property_scenario::PropertyTest;
 pub use check::{Check, check, check_str, hunt};
 pub use program::{Cli, cli};
 pub use seedbed_contract as contract;
 pub use seedbed_contract::{choice, history, ordered, settings, variants, written};
-pub use seedbed_reports as reports;
-pub use seedbed_runner as scenarios;
-pub use seedbed_runner::run::Referee;
-pub use seedbed_sim as sim;
-
-/// Plumbing between the crates of Seedbed. It may change in any version.
-#[doc(hidden)]
-pub mod __private {
-    pub use crate::check::property_scenario::PropertyTest;
-    pub use crate::commands::machines::{AGENT, MachineTools, Machines};
-    pub use crate::commands::repeated::build;
-    pub use crate::commands::unoptimised::note_for_nodes;
-    pub use crate::program::{REAL_COMMANDS, with_machine_tools};
-}
+pub use seedbed_runner::execution::referee::Referee;

@@ -8,7 +8,7 @@ use clap::{ArgMatches, Command};
 use seedbed_contract::Subject;
 use seedbed_contract::policy::{KindOf, Policy};
 use seedbed_runner::library;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 use seedbed_sort::ColdSort;
 
 use crate::commands::machines::{AGENT, MachineTools};
@@ -67,12 +67,6 @@ pub fn cli() -> Cli {
         machines: None,
         lacking: &[],
     })
-}
-
-/// Lets `run` take `--cluster`.
-#[must_use]
-pub fn with_machine_tools(cli: Cli, tools: MachineTools) -> Cli {
-    Cli { machines: Some(tools), ..cli }
 }
 
 impl Cli {
@@ -162,7 +156,7 @@ impl Cli {
         if let Some(name) =
             self.lacking.iter().find(|name| arguments.get(1).is_some_and(|asked| asked == **name))
         {
-            let advice = seedbed_runner::__private::way_to_real_engine(&self.registry);
+            let advice = self.registry.way_to_real_engine();
             tell(&anyhow::anyhow!(
                 "this program has the simulator alone, and `{name}` needs the real engine, which runs on Linux and macOS\n\
                  help: {advice}"
@@ -196,21 +190,21 @@ impl Cli {
             return (self.machine_tools()?.agent)(&arguments[2..], &self.registry);
         }
         let matches = self.parse(arguments);
-        seedbed_runner::__private::show_streams_with(crate::commands::progress::of_stream);
+        seedbed_runner::registry::streams::show_streams_with(crate::commands::progress::of_stream);
         let group = matches.subcommand_name().and_then(|name| self.group_of(name));
         let group = group.expect("the parser demands a subcommand, and knows only those of the groups");
         (group.execute)(&matches, self)
     }
 
     pub(crate) fn machine_tools(&self) -> anyhow::Result<MachineTools> {
-        let advice = seedbed_runner::__private::way_to_real_engine(&self.registry);
+        let advice = self.registry.way_to_real_engine();
         self.machines.ok_or_else(|| {
             anyhow::anyhow!("this program can only simulate, so it runs no real nodes: {advice}")
         })
     }
 
     pub(crate) fn recording_tools(&self) -> anyhow::Result<&'static dyn RecordingTools> {
-        let advice = seedbed_runner::__private::way_to_real_engine(&self.registry);
+        let advice = self.registry.way_to_real_engine();
         self.recordings.ok_or_else(|| {
             anyhow::anyhow!("this program can only simulate, so it reads no recordings: {advice}")
         })
@@ -285,6 +279,13 @@ impl Cli {
             }
             _ => true,
         }
+    }
+
+    /// Lets `run` take `--cluster`.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn with_machine_tools(self, tools: MachineTools) -> Self {
+        Self { machines: Some(tools), ..self }
     }
 }
 

@@ -6,6 +6,7 @@
 //! This crate offers all that `seedbed-framework` does, under the same names. A crate depends on it under the name `seedbed`, as
 //! `seedbed new --library` shows.
 
+mod cli_methods;
 pub mod library;
 pub mod opaque;
 mod program;
@@ -13,13 +14,6 @@ mod program;
 pub use library::Library;
 pub use program::{Cli, check_library, cli};
 pub use seedbed_framework::{
-    Check, Referee, check, check_str, choice, contract, history, hunt, ordered, property_test, reports,
-    scenarios, settings, sim, variants, written,
+    Check, Referee, check, check_str, choice, commands, contract, history, hunt, ordered, property_test,
+    reports, scenarios, settings, sim, variants, written,
 };
-
-/// For the other crates of this workspace only.
-#[doc(hidden)]
-pub mod __private {
-    pub use crate::library::io::{count_case, requests, timer_name};
-    pub use crate::opaque::onlooker::READY_CHECKS;
-}

@@ -1,11 +1,10 @@
 //! The command line and the tests of a crate with libraries.
 
 use std::path::Path;
-use std::process::ExitCode;
 
 use seedbed_contract::Subject;
 use seedbed_framework::Check;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use crate::Library;
 use crate::opaque::Program;
@@ -21,28 +20,11 @@ pub fn cli() -> Cli {
 }
 
 impl Cli {
-    /// Adds a library under this name.
-    #[must_use]
-    pub fn library<L: Library + Send>(self, name: &'static str) -> Self {
-        self.program(name, Program::of::<L>())
-    }
+    crate::cli_methods!(add_protocol, None);
+}
 
-    /// Adds nodes of any opaque kind under this name, such as a library whose clocks are simulated.
-    #[must_use]
-    pub fn program(self, name: &'static str, program: Program) -> Self {
-        Self(self.0.register(|registry| program.add_to(registry, name, None)))
-    }
-
-    /// Adds a protocol under this name.
-    #[must_use]
-    pub fn protocol<P: Subject>(self, name: &'static str) -> Self {
-        Self(self.0.protocol::<P>(name))
-    }
-
-    /// Runs the subcommand in the arguments of this process, and returns its exit code.
-    pub fn run(self) -> ExitCode {
-        self.0.run()
-    }
+fn add_protocol<P: Subject>(registry: Registry, name: &'static str) -> Registry {
+    registry.with::<P>(name)
 }
 
 /// Tests a library with the scenario of a file, as [`check`](crate::check) tests a protocol.

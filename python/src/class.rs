@@ -5,15 +5,17 @@ use std::sync::{Arc, Weak};
 
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
-use seedbed_contract::__private::{Base, ONE_VOTE_PER_TERM, RequestKind};
+use seedbed_contract::declarations::Base;
 use seedbed_contract::distribution::Files;
+use seedbed_contract::ready::votes::ONE_VOTE_PER_TERM;
+use seedbed_contract::request_kind::RequestKind;
 use seedbed_contract::settings::{self, Node, Problem, Problems, Setting, Shape, Span, Table, Value};
 use seedbed_contract::{Check, Dice, Directions, FaultKind, Metric, Turn};
-use seedbed_core_crdt::__private::{Load, REQUEST_KINDS, judge, with_staleness};
-use seedbed_library::__private::READY_CHECKS;
+use seedbed_core_crdt::{Load, REQUEST_KINDS, judge, with_staleness};
 use seedbed_library::library::{Command, Description};
+use seedbed_library::opaque::onlooker::READY_CHECKS;
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker};
-use seedbed_runner::run::guests::warn;
+use seedbed_runner::registry::guests::warn;
 use seedbed_runner::scenario::ClassSpec;
 use serde::Deserialize;
 

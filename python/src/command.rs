@@ -13,9 +13,14 @@ use seedbed_contract::distribution::Files;
 use seedbed_contract::policy::Definition;
 use seedbed_framework::embedding::Embedding;
 use seedbed_library::opaque::Program;
+use seedbed_runner::batch::supervise::{self, describe_hangs_with};
+use seedbed_runner::batch::workers::fixed_seeds::note_generator_seed;
+use seedbed_runner::batch::workers::warm_pool::begin_warm_command;
+use seedbed_runner::batch::workers::{Parent, Start, serve_each};
+use seedbed_runner::common::run_context;
 use seedbed_runner::library;
-use seedbed_runner::run::Registry;
-use seedbed_runner::run::guests::{self, DebuggerStop, GuestName, Loader, Parent, Start};
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::guests::{self, DebuggerStop, GuestName, Loader};
 
 use crate::class::Class;
 use crate::interpreter::describe_hang;
@@ -62,7 +67,7 @@ impl PythonLoader {
     fn install(host: &Bound<'_, PyAny>) -> PyResult<Arc<Self>> {
         let Host { name, python, library, interpreter, progress_seconds, is_deployed } = host.extract()?;
         IS_DEPLOYED.store(is_deployed, Ordering::Relaxed);
-        guests::describe_hangs_with(describe_hang);
+        describe_hangs_with(describe_hang);
         seedbed_framework::embedding::find_executors_with(crate::executor::find);
         let arguments = AS_MODULE.into_iter().chain(["seedbed"]).map(OsString::from).collect();
         let progress_interval = progress_seconds.map(Duration::from_secs_f64);
@@ -165,7 +170,7 @@ pub(crate) fn main_warm(host: &Bound<'_, PyAny>, arguments: Vec<OsString>) -> Py
     let loader = PythonLoader::install(host)?;
     let arguments = std::iter::once("seedbed".into()).chain(arguments).collect();
     Ok(host.py().detach(|| {
-        guests::begin_warm_command();
+        begin_warm_command();
         // Describing the commands for clusters would take longer than a tiny run.
         let code = seedbed_framework::cli().register(|_| registry_with(loader)).run_with(arguments);
         let _ = std::io::Write::flush(&mut std::io::stdout());
@@ -179,7 +184,7 @@ fn registry_with(loader: Arc<PythonLoader>) -> Registry {
 }
 
 fn built_in_protocols() -> Registry {
-    seedbed_maelstrom::register(Registry::from(seedbed::scenarios::run::Registry::ours()))
+    seedbed_maelstrom::register(seedbed::protocols::built_in())
 }
 
 /// Works for the parent process. `host()` gives a `seedbed._worker.Start` for each experiment. `redirect` must take standard
@@ -194,7 +199,7 @@ pub(crate) fn serve(host: Py<PyAny>, redirect: &Bound<'_, PyAny>) -> PyResult<()
         Ok(Start::new(registry_with(loader), started.getattr("files")?.extract()?))
     };
     redirect.py().detach(|| {
-        let served = guests::serve_each(parent, || Python::attach(start).map_err(|error| error.to_string()));
+        let served = serve_each(parent, || Python::attach(start).map_err(|error| error.to_string()));
         // A pipe fails only if the parent has ended, which then needs no message.
         std::process::exit(served.is_err().into())
     })
@@ -212,14 +217,13 @@ pub(crate) fn read_file(name: &str) -> PyResult<String> {
 /// Notes the hash of a generator's seed. The warning is for the case that all runs have the same.
 #[pyfunction]
 pub(crate) fn note_seed(warning: String, seed: i64) {
-    guests::note_generator_seed(warning, seed as u64);
+    note_generator_seed(warning, seed as u64);
 }
 
 /// The text of the built-in scenario of this name, or None.
 #[pyfunction]
 pub(crate) fn built_in_scenario(name: &str) -> Option<&'static str> {
-    let registry = seedbed::scenarios::run::Registry::default();
-    library::find(registry.library().scenarios, name).map(|scenario| scenario.text)
+    library::find(seedbed::protocols::built_in().library().scenarios, name).map(|scenario| scenario.text)
 }
 
 /// The text of the scenario of `seedbed.property_test`. `further` has the other fields of `PropertyTest`, as JSON.
@@ -233,7 +237,7 @@ pub(crate) fn property_scenario(
     has_duplicates: bool,
     further: &str,
 ) -> PyResult<String> {
-    let mut test: seedbed_framework::__private::PropertyTest = serde_json::from_str(further)
+    let mut test: seedbed_framework::PropertyTest = serde_json::from_str(further)
         .map_err(|error| pyo3::exceptions::PyValueError::new_err(error.to_string()))?;
     (test.protocol, test.sizes, test.conditions) = (protocol, sizes, conditions);
     (test.has_commands, test.bears_duplicates) = (has_commands, has_duplicates);
@@ -249,11 +253,11 @@ pub(crate) fn warn(warning: String) {
 /// Adds text to the event log. Returns false if this thread writes none.
 #[pyfunction]
 pub(crate) fn print_to_log(text: &str) -> bool {
-    guests::print_to_log(text)
+    run_context::print_to_log(text)
 }
 
 /// From now on, a step may take any time.
 #[pyfunction]
 pub(crate) fn wait_for_debugger() {
-    guests::wait_for_debugger();
+    supervise::wait_for_debugger();
 }

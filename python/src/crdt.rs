@@ -5,13 +5,14 @@ use std::sync::Arc;
 use pyo3::prelude::*;
 use seedbed_contract::settings::{self, Node, Problem, Problems, Setting, Shape, Table, Value};
 use seedbed_contract::{Declarations, Dice, Directions, Metric, Subject, Turn};
-use seedbed_core_crdt::__private::{
-    DataType, Disagreement, Gossip, Guest, Json, ModelKind, Operations, Parameters, shortened,
-};
 use seedbed_core_crdt::models::Event;
-use seedbed_core_crdt::{Origin, Replica};
+use seedbed_core_crdt::{
+    DataType, Disagreement, Gossip, Guest, Json, ModelKind, Operations, Origin, Parameters, Replica,
+    shortened,
+};
 use seedbed_library::opaque::Definition;
-use seedbed_runner::run::{Description, Registry};
+use seedbed_runner::common::description::Description;
+use seedbed_runner::registry::Registry;
 
 use crate::class::{Class, Setup};
 use crate::interpreter::{call, inspect};

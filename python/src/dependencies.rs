@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 
 use pyo3::exceptions::{PyOSError, PyValueError};
 use pyo3::prelude::*;
-use seedbed_runner::__private::{self as runner, Observation, SideEffect};
-use seedbed_runner::run::guests::DataFile;
+use seedbed_runner::batch::workers::data_file::{self, DataFile, module_of_data_file};
+use seedbed_runner::batch::workers::observation::{Observation, SideEffect};
+use seedbed_runner::experiment::result_folders::is_result_folder;
 
 /// Makes a file part of the experiment. `content` is where this machine has it.
 #[pyfunction]
@@ -17,7 +18,7 @@ pub(crate) fn note_data_file(
     content: PathBuf,
     module: Option<String>,
 ) -> PyResult<()> {
-    Ok(runner::note_data_file(Path::new(name), is_from_working_folder, path.into(), &content, module)?)
+    Ok(data_file::note_data_file(Path::new(name), is_from_working_folder, path.into(), &content, module)?)
 }
 
 /// Notes a question of the code. A worker of an executor `is_remote`, and leaves the answer to the command's machine.
@@ -58,8 +59,8 @@ pub(crate) struct KeptFile(PathBuf, bool, PathBuf, Option<PathBuf>, Option<Strin
 #[pyfunction]
 pub(crate) fn kept_data_files(folder: PathBuf) -> PyResult<Option<Vec<KeptFile>>> {
     let files = DataFile::kept_in(&folder).map_err(PyOSError::new_err)?.into_iter().map(|it| {
-        let module = runner::module_of_data_file(&it);
+        let module = module_of_data_file(&it);
         KeptFile(it.name, it.is_from_working_folder, it.path, it.copy, module)
     });
-    Ok(runner::is_result_folder(&folder).then(|| files.collect()))
+    Ok(is_result_folder(&folder).then(|| files.collect()))
 }

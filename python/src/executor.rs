@@ -7,7 +7,8 @@ use std::process::Command;
 use pyo3::exceptions::PyChildProcessError;
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedBytes;
-use seedbed_runner::run::executor::{self, Executor, Reply, Shipment};
+use seedbed_runner::batch::workers::executor::{Executor, Reply, Shipment};
+use seedbed_runner::batch::workers::process;
 
 /// The executor of the present command, if it has one.
 pub(crate) fn find(dask: Option<&str>, jobs: Option<u16>) -> Result<Option<Box<dyn Executor>>, String> {
@@ -59,7 +60,7 @@ impl Executor for Link {
 
 /// The process in which a task of an executor does its runs. Its methods raise `ChildProcessError`.
 #[pyclass(module = "seedbed._native")]
-pub(crate) struct WorkerProcess(executor::WorkerProcess);
+pub(crate) struct WorkerProcess(process::WorkerProcess);
 
 #[pymethods]
 impl WorkerProcess {
@@ -71,7 +72,7 @@ impl WorkerProcess {
     ) -> PyResult<Self> {
         let mut command = Command::new(program);
         command.args(arguments).envs(variables);
-        executor::WorkerProcess::start(command).map(Self).map_err(PyChildProcessError::new_err)
+        process::WorkerProcess::start(command).map(Self).map_err(PyChildProcessError::new_err)
     }
 
     fn greet(&mut self, py: Python<'_>, greeting: &[u8]) -> PyResult<()> {

@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError, Weak};
 use std::time::Duration;
 
 use pyo3::prelude::*;
-use seedbed_runner::__private::step_limit;
-use seedbed_runner::run::RunGuarantee;
-use seedbed_runner::run::panics::Panic;
-use seedbed_runner::run::watchdog::{StepTime, Thread};
+use seedbed_runner::batch::watchdog::{StepTime, Thread};
+use seedbed_runner::common::panics::Panic;
+use seedbed_runner::common::run_context::step_limit;
+use seedbed_runner::common::run_failure::RunGuarantee;
 
 use crate::scope::SOURCE;
 
@@ -149,7 +149,7 @@ pub(crate) fn follow_step_limit() {
     *lock(&LIMIT) = step_limit();
 }
 
-/// See [`describe_hangs_with`](seedbed_runner::run::guests::describe_hangs_with).
+/// See [`describe_hangs_with`](seedbed_runner::batch::supervise::describe_hangs_with).
 pub(crate) fn describe_hang() -> Option<String> {
     matches!(RUN.try_lock(), Err(TryLockError::WouldBlock)).then(|| {
         let unknown = "a step does not return from native code, such as a huge power or a regular expression";

@@ -1,6 +1,6 @@
 //! The native module of the Python package, `seedbed._native`. The manual is `docs/simulate/python.md`.
 //!
-//! A Python class is a [guest](seedbed_runner::run::guests) of the runner, and its nodes are [opaque](seedbed_library::opaque).
+//! A Python class is a [guest](seedbed_runner::registry::guests) of the runner, and its nodes are [opaque](seedbed_library::opaque).
 //! This crate holds what each step needs, because that must be fast. The package in `seedbed/` does the rest: it imports
 //! classes, runs their tasks, and puts their exceptions into words.
 #![cfg(feature = "extension")]

@@ -9,10 +9,10 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyString};
 use seedbed_contract::ready::{ONE_LEADER_PER_TERM, fingerprint};
 use seedbed_contract::{BlobId, BlobInput, CommandId, Dice, NodeId, Time};
-use seedbed_core_crdt::__private::Intake;
+use seedbed_core_crdt::Intake;
 use seedbed_library::library::{Command, Data, Event, Io, Reply};
 use seedbed_library::opaque::{Call, Instance, LEAVE_TIMER, Occurrence, Oracle, StateHash, Tree};
-use seedbed_runner::run::guests::warn;
+use seedbed_runner::registry::guests::warn;
 
 use crate::class::{Class, Setup};
 use crate::command::{is_deployed, note_members};

@@ -4,10 +4,8 @@ use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use seedbed_contract::{Dice, Turn};
-use seedbed_core_crdt::__private::{
-    Disagreement, Json, ModelKind, Operations, SeenBy, seen_by, shortened, typed_history,
-};
-use seedbed_core_crdt::models::{self, CounterOperation, Event, RegisterOperation, SetOperation};
+use seedbed_core_crdt::models::{self, CounterOperation, Event, RegisterOperation, SeenBy, SetOperation};
+use seedbed_core_crdt::{Disagreement, Json, ModelKind, Operations, shortened, typed_history};
 use serde::Deserialize;
 
 use crate::class::Class;
@@ -146,7 +144,7 @@ impl Model {
             Self::Sequence => unreachable!("the model of sequences has no single value"),
             Self::Own => {
                 let events = history.iter().map(|event| {
-                    let seen = match seen_by(event) {
+                    let seen = match event.seen() {
                         SeenBy::Counts(counts) => counts.into_py_any(py)?,
                         SeenBy::Reported { ids, number } => {
                             (UpdateIds(ids.clone()), number).into_py_any(py)?

@@ -174,7 +174,6 @@ impl Field {
 pub(crate) fn shape<'a>(fields: impl IntoIterator<Item = &'a Field>) -> Shape {
     let described = |field: &Field| settings::Field {
         name: field.name.clone(),
-        aliases: Vec::new(),
         about: field.about.clone(),
         shape: field.r#type.shape(),
         required: field.is_required,

@@ -7,13 +7,13 @@ use std::sync::{Arc, OnceLock};
 use pyo3::exceptions::{PyRuntimeError, PyValueError};
 use pyo3::intern;
 use pyo3::prelude::*;
-use seedbed_contract::__private::{ONE_VOTE_PER_TERM, Votes};
 use seedbed_contract::ready::fingerprint;
+use seedbed_contract::ready::votes::{ONE_VOTE_PER_TERM, Votes};
 use seedbed_contract::{Findings, NodeId, Observation, RunEvent, Time, View};
-use seedbed_core_crdt::__private::{Operations, SyncJudge, judge};
+use seedbed_core_crdt::{Operations, SyncJudge, judge};
 use seedbed_library::library::Reply;
 use seedbed_library::opaque::{Measure, Notice, Onlooker, Opaque, Request, Timing};
-use seedbed_runner::run::guests::{DebuggerStop, warn};
+use seedbed_runner::registry::guests::{DebuggerStop, warn};
 use serde::Deserialize;
 
 use crate::claims::show_key;
@@ -62,6 +62,7 @@ impl ProbeMethods {
             Observation::Links => self.on_links,
             Observation::Healed => self.on_healed,
             Observation::End => true,
+            _ => false,
         }
     }
 }
@@ -128,7 +129,7 @@ pub(crate) fn violate(check: &str, why: String) -> PyResult<()> {
 pub(crate) fn count_case(check: &str) {
     let check = interned(check);
     if STEP.is_set() {
-        STEP.with(|step| seedbed_library::__private::count_case(&mut step.io, check));
+        STEP.with(|step| step.io.count_case(check));
     } else if NOTES.is_set() {
         NOTES.with(|notes| notes.push(Note::Case { check }));
     }
@@ -236,6 +237,7 @@ impl PythonProbe {
             Observation::Links => probe.call_method1("on_links", (view,)),
             Observation::Healed => probe.call_method1("on_healed", (view,)),
             Observation::End => self.setup.class.source.bind(py).call_method1("end_of_run", (view,)),
+            _ => unreachable!("a class has no method for any other observation"),
         }
         .map(drop)
     }
@@ -265,6 +267,7 @@ const fn occasion(what: &Observation<'_, Opaque>) -> &'static str {
         Observation::Links => "sees links change",
         Observation::Healed => "sees the run heal",
         Observation::End => "sees the run end",
+        _ => "observes the run",
     }
 }
 

@@ -4,7 +4,6 @@ use pyo3::prelude::*;
 use pyo3::types::PyDict;
 use seedbed_contract::NodeId;
 use seedbed_contract::ready::Vote;
-use seedbed_library::__private::{requests, timer_name};
 use seedbed_library::library::Event;
 use seedbed_library::opaque::{Call, Occurrence, Request};
 
@@ -40,7 +39,7 @@ pub(crate) fn describe_step<'py>(py: Python<'py>, input: &Call) -> PyResult<Boun
     let mut persisted = Vec::new();
     let mut timers = Vec::new();
     with_step(|step| {
-        for request in requests(&step.io) {
+        for request in step.io.requests() {
             match request {
                 Request::Send { to, bytes, .. } => sent.push((to.0, bytes.clone())),
                 Request::SendParcel(parcel) => sent.push((parcel.to.0, parcel.bytes.clone())),
@@ -51,7 +50,7 @@ pub(crate) fn describe_step<'py>(py: Python<'py>, input: &Call) -> PyResult<Boun
                     persisted.extend_from_slice(records)
                 }
                 Request::Set(timer, _) | Request::SetAfterSync(timer) => {
-                    timers.push(text_of(timer_name(*timer)))
+                    timers.push(text_of((*timer).as_str()))
                 }
                 _ => {}
             }

@@ -8,7 +8,7 @@ use pyo3::prelude::*;
 use scoped_tls_hkt::{ReborrowMut, scoped_thread_local};
 use seedbed_contract::distribution::Files;
 use seedbed_contract::{Blob, View};
-use seedbed_core_crdt::__private::Intake;
+use seedbed_core_crdt::Intake;
 use seedbed_library::library::Io;
 use seedbed_library::opaque::{Opaque, Oracle, Question};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use seedbed_contract::{Findings, NodeId, Stopwatch, Time};
 use seedbed_library::opaque::Timing;
-use seedbed_runner::run::guests::warn;
+use seedbed_runner::registry::guests::warn;
 
 #[derive(Clone, Default)]
 pub(crate) struct Stopwatches(BTreeMap<&'static str, SharedStopwatch>);

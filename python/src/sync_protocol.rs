@@ -10,12 +10,12 @@ use pyo3::types::PyDict;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{self, Node, Problem, Problems};
 use seedbed_contract::{CommandId, Dice, Findings, NodeId, Turn, View};
-use seedbed_core_crdt::__private::{
-    self as crdt, Disagreement, Intake, Json, Load, ModelKind, Operations, Replicas, SyncJudge, Told,
-    command_kind, ids_contain, ids_from_bytes, ids_to_bytes, resolve_edit,
-};
 use seedbed_core_crdt::custom;
 use seedbed_core_crdt::models::Event;
+use seedbed_core_crdt::{
+    self as crdt, Disagreement, Intake, Json, Load, ModelKind, Operations, Replicas, SyncJudge, Told,
+    command_kind, resolve_edit,
+};
 use seedbed_library::library::{Command, Data, Reply};
 use seedbed_library::opaque::{Commands, Opaque, Question};
 
@@ -63,12 +63,12 @@ impl UpdateIds {
         }
         let reply = PyDict::new(value.py());
         reply.set_item("value", value)?;
-        reply.set_item("update_ids", HEXLOWER.encode(&ids_to_bytes(&self.0)))?;
+        reply.set_item("update_ids", HEXLOWER.encode(&self.0.to_bytes()))?;
         Ok(reply.into_any())
     }
 
     fn _contains(&self, writer: u64, number: u64) -> bool {
-        ids_contain(&self.0, writer, number)
+        self.0.has_update(writer, number)
     }
 }
 
@@ -256,7 +256,7 @@ impl Replicas<Opaque> for InView<'_> {
         let fields = data.value();
         let ids = fields["update_ids"]
             .as_str()
-            .and_then(|hex| ids_from_bytes(&HEXLOWER.decode(hex.as_bytes()).ok()?));
+            .and_then(|hex| custom::UpdateIds::from_bytes(&HEXLOWER.decode(hex.as_bytes()).ok()?));
         ids.map_or(Told::Nothing, |ids| Told::Value(Json::of(&fields["value"]), ids))
     }
 }

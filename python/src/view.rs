@@ -5,7 +5,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyDict;
 use seedbed_contract::{NodeId, Time, View as Seen};
 use seedbed_library::opaque::Opaque;
-use seedbed_runner::run::panics::caught;
+use seedbed_runner::common::panics::caught;
 
 use crate::dice::{duration, seconds};
 use crate::names::interned;

@@ -1,21 +1,18 @@
 //! The command line and the tests of a crate whose protocols also run on real machines.
 
 use std::path::Path;
-use std::process::ExitCode;
 use std::sync::Arc;
 
 use seedbed_contract::Subject;
-use seedbed_contract::policy::{KindOf, Policy};
 use seedbed_framework::Check;
-use seedbed_library::Library;
-use seedbed_library::opaque::{Opaque, Program};
-use seedbed_runner::run::Registry;
-use seedbed_runner::run::driver::Driver;
-use seedbed_runtime::host::JobRunner;
-use seedbed_runtime::http::Resources;
+use seedbed_library::opaque::Opaque;
+use seedbed_runner::execution::driver::Driver;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::host::JobRunner;
+use seedbed_transport::http::Resources;
 
 use crate::Registration;
-use crate::commands::{self, Commands};
+use crate::commands;
 
 /// The `seedbed` command with the real engine, and with the protocols that it can run.
 #[derive(Debug)]
@@ -28,15 +25,11 @@ pub fn cli() -> Cli {
 }
 
 impl Cli {
-    /// Adds a protocol under this name.
-    #[must_use]
-    pub fn protocol<P: Subject>(self, name: &'static str) -> Self {
-        self.register(|registry| Registration::<P>::default().add_to(registry, name))
-    }
+    seedbed_library::cli_methods!(add_protocol, Some(opaque_driver()));
 
     /// Adds a protocol under this name, with REST resources for its nodes and runners for its jobs.
     ///
-    /// The module [`http::rest`](seedbed_runtime::http::rest) shows how to write resources. A protocol without resources and
+    /// The module [`http::rest`](seedbed_transport::http::rest) shows how to write resources. A protocol without resources and
     /// job runners of its own takes [`Resources::none`] and [`JobRunner::registered`].
     #[must_use]
     pub fn protocol_with<P: Subject>(
@@ -49,45 +42,10 @@ impl Cli {
             Registration::default().resources(resources).jobs(jobs).add_to(registry, name)
         })
     }
-
-    /// Adds the policy `P` of the kind `K`, which is a trait object. `[policy]` can then name it by [`Policy::NAME`].
-    #[must_use]
-    #[track_caller]
-    pub fn policy<K: KindOf<P> + ?Sized, P: Policy>(self) -> Self {
-        Self(self.0.policy::<K, P>())
-    }
-
-    /// Adds a library under this name.
-    #[must_use]
-    pub fn library<L: Library + Send>(self, name: &'static str) -> Self {
-        self.program(name, Program::of::<L>())
-    }
-
-    /// Adds nodes of any opaque kind under this name, such as a library whose clocks are simulated.
-    #[must_use]
-    pub fn program(self, name: &'static str, program: Program) -> Self {
-        self.register(|registry| program.add_to(registry, name, Some(opaque_driver())))
-    }
-
-    /// Adds the protocols of a system: `register` is the function of that name in its crate.
-    #[must_use]
-    pub fn register(self, register: impl FnOnce(Registry) -> Registry) -> Self {
-        Self(self.0.register(register))
-    }
-
-    /// Adds subcommands.
-    #[must_use]
-    pub fn commands<C: Commands>(self) -> Self {
-        Self(self.0.commands::<C>())
-    }
-
-    /// Runs the subcommand in the arguments of this process, and returns its exit code.
-    pub fn run(self) -> ExitCode {
-        self.0.run()
-    }
 }
 
-/// The real engine for libraries and other opaque nodes, for [`Program::add_to`].
+/// The real engine for libraries and other opaque nodes, for [`Program::add_to`](seedbed_library::opaque::Program::add_to).
+#[doc(hidden)]
 // Not inlined, so that it is compiled once, in this crate.
 #[inline(never)]
 #[must_use]
@@ -117,5 +75,9 @@ pub fn hunt<P: Subject>(file: impl AsRef<Path>, runs: u64) {
 }
 
 fn registry_with<P: Subject>(name: &'static str) -> Registry {
-    Registration::<P>::default().add_to(Registry::default(), name)
+    add_protocol::<P>(Registry::default(), name)
+}
+
+fn add_protocol<P: Subject>(registry: Registry, name: &'static str) -> Registry {
+    Registration::<P>::default().add_to(registry, name)
 }

@@ -10,19 +10,20 @@ use std::sync::{Arc, Mutex};
 
 use seedbed_contract::settings::{Node, Problem, Span, Table, Value};
 use seedbed_contract::{Duration, Input, InputOf, Keys, NodeId, Subject, Time, View};
-use seedbed_runner::__private::initial_log;
+use seedbed_runner::common::description::{Description, configure};
+use seedbed_runner::common::panics::caught;
+use seedbed_runner::execution::past::{Built, Past, Prefix, Way};
+use seedbed_runner::execution::prepared_run::{Encoding, Options, PreparedRun};
+use seedbed_runner::execution::trial::{Listener, Relay};
 use seedbed_runner::format::Document;
-use seedbed_runner::run::Description;
-use seedbed_runner::run::driver::{
-    Built, Earlier, Encoding, LaterCommands, Prefix, PreparedRun, Way, caught, configure, written,
-};
-use seedbed_runner::run::trial::{Listener, Relay};
-use seedbed_runner::run::{Options, Past, Registry};
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::registration::written;
 use seedbed_runner::scenario::{NODES_MAX, PastSpec, Scenario};
-use seedbed_runtime::__private::complete_span;
-use seedbed_runtime::recording::{About, Recorded, RecordingError, Recordings, Step, Timeline};
+use seedbed_runner::workload::clients::Earlier;
+use seedbed_runner::workload::later_commands::LaterCommands;
 use seedbed_sim::fault::Schedule;
 use seedbed_sim::{JobRunner, RecordedLife, Replaying, Setup, Watch, World};
+use seedbed_transport::recording::{About, Recorded, RecordingError, Recordings, Step, Timeline};
 
 use outcomes::Outcomes;
 
@@ -278,7 +279,7 @@ fn check_initial_log<P: Subject>(prepared: &PreparedRun<P>, recordings: &Recordi
             self.is_found |= matches!(input, Input::Start { log } if log.starts_with(self.needed));
         }
     }
-    let mut starts = Starts { needed: initial_log(prepared), is_found: false };
+    let mut starts = Starts { needed: prepared.initial_log(), is_found: false };
     if starts.needed.is_empty() {
         return Ok(());
     }
@@ -294,7 +295,7 @@ fn check_initial_log<P: Subject>(prepared: &PreparedRun<P>, recordings: &Recordi
 
 /// Refuses a moment at which the state of a node is unknown because of `record_max`.
 fn check_complete<P: Subject>(timeline: &Timeline<P>, at: Time) -> Result<(), String> {
-    let complete = complete_span(timeline);
+    let complete = timeline.complete_span();
     if complete.is_empty() {
         return Err("because of `record_max`, no moment is in the recordings of all nodes".into());
     }

@@ -4,14 +4,15 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::Arc;
 
-use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Time};
-use seedbed_runner::run::driver::{Encoding, PreparedRun};
-use seedbed_runner::run::{Engine, Options, RunOutcome, Scratch};
-use seedbed_runtime::host::JobRunner;
-use seedbed_runtime::host::{Moment, Watch as Records};
-use seedbed_runtime::recording::{About, Meter, Recorder};
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::common::scratch::Scratch;
+use seedbed_runner::execution::prepared_run::{Encoding, Options, PreparedRun};
 use seedbed_sim::{Down, Watch, World};
+use seedbed_transport::host::JobRunner;
+use seedbed_transport::host::{Moment, Watch as Records};
+use seedbed_transport::recording::{About, Meter, Recorder};
 
 use crate::recorded::RECORDED_NODES_MAX;
 
@@ -29,10 +30,10 @@ pub(crate) fn record<P: Subject>(
     if prepared.past.is_some() || plan.script.draw.iter().any(|draw| draw.nodes) {
         return Err("a recording has one key for each life, so the scenario must have no `[past]`, and no `[[draw]]` for its nodes".into());
     }
-    if seedbed_runner::run::Ready::additions(prepared).policy().refuse_guests().is_err() {
+    if plan.has_guest_policy {
         return Err("a run with a policy in Python cannot be recorded, because a recording holds no code: replay its seed".into());
     }
-    if seedbed_runner::run::Ready::is_configured_by_workload(prepared) {
+    if seedbed_runner::execution::ready::Ready::is_configured_by_workload(prepared) {
         return Err("this run cannot be recorded, because its nodes know the files of its workload, which a recording does not hold: replay its seed".into());
     }
     let (of_nodes, key) = plan.seed_of_nodes(seed);
@@ -152,17 +153,15 @@ impl<P: Subject> Watch<P> for Recording<'_> {
         let (mut writes, mut cached) = (0, world.cached_records(node));
         let mut has_lazy = world.has_lazy_records(node);
         for effect in effects {
-            match effect.decode() {
-                Decoded::Write { record, .. } | Ordinary(Effect::Persist { record, .. })
-                    if P::is_lazy(record) =>
-                {
+            match effect {
+                Effect::Write { record, .. } | Effect::Persist { record, .. } if P::is_lazy(record) => {
                     has_lazy = true
                 }
-                Decoded::Write { .. } => cached += 1,
-                Decoded::Sync => {
+                Effect::Write { .. } => cached += 1,
+                Effect::Sync => {
                     writes += std::mem::take(&mut cached) + u64::from(std::mem::take(&mut has_lazy));
                 }
-                Ordinary(Effect::Persist { .. } | Effect::Checkpoint { .. }) => {
+                Effect::Persist { .. } | Effect::Checkpoint { .. } => {
                     has_lazy = false;
                     writes += std::mem::take(&mut cached) + 1
                 }

@@ -6,14 +6,20 @@ use std::sync::Arc;
 
 use seedbed_contract::settings::{Node, Problem, Problems};
 use seedbed_contract::{Duration, NodeId, Subject};
+use seedbed_runner::common::description::configure;
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::execution::driver::{Driver, Prepare};
+use seedbed_runner::execution::prepared_run::PreparedRun;
+use seedbed_runner::execution::ready::Ready;
+use seedbed_runner::execution::trial::Listener;
 use seedbed_runner::explain::RecordedRun;
-use seedbed_runner::run::driver::{self, Driver, Prepare, PreparedRun, configure, written};
-use seedbed_runner::run::trial::Listener;
-use seedbed_runner::run::{self, Engine, Registry, RunOutcome};
+use seedbed_runner::registry::registration::{self, written};
+use seedbed_runner::registry::{Registry, entry};
 use seedbed_runner::scenario::{PastSpec, Scenario};
-use seedbed_runtime::host::JobRunner;
-use seedbed_runtime::http::Resources;
-use seedbed_runtime::recording::{self, Messages, RecordingError, Recordings, ReplayReport};
+use seedbed_transport::host::JobRunner;
+use seedbed_transport::http::Resources;
+use seedbed_transport::recording::{self, Messages, RecordingError, Recordings, ReplayReport};
 
 use crate::deploy::programs::{JobNeeds, LocalPrograms, ProgramHooks, ProgramJobs, folder_of_runs};
 use crate::deploy::{LogHook, NodePlan, NodeRunner, Operations, Plain};
@@ -54,7 +60,7 @@ impl<P: Subject> Default for Registration<P> {
             views: "",
             alias: None,
             attachment: Attachment {
-                upgrade: |entry| Some(entry.downcast_ref::<driver::Registration<P>>()?),
+                upgrade: |entry| Some(entry.downcast_ref::<registration::Registration<P>>()?),
                 check_programs: check_programs_of::<P>,
                 on_machines: |prepared| Some(prepared.downcast_ref::<PreparedRun<P>>()?),
             },
@@ -75,7 +81,7 @@ impl<P: Subject> Registration<P> {
         Self { jobs, ..self }
     }
 
-    /// Adds views to the page of a cloud: see [`HttpServer::start_with_views`](seedbed_runtime::http::HttpServer::start_with_views).
+    /// Adds views to the page of a cloud: see [`HttpServer::start_with_views`](seedbed_transport::http::HttpServer::start_with_views).
     #[must_use]
     pub fn views(self, script: &'static str) -> Self {
         Self { views: script, ..self }
@@ -85,6 +91,13 @@ impl<P: Subject> Registration<P> {
     #[must_use]
     pub fn operations(self, operations: &'static dyn Operations) -> Self {
         Self { operations, ..self }
+    }
+
+    /// Lets its deployed nodes run the programs of their `programs.toml`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn programs(self, hooks: ProgramHooks<P>) -> Self {
+        Self { programs: Some(hooks), ..self }
     }
 
     /// Gives it a second name: see [`Registry::with_alias`].
@@ -98,7 +111,7 @@ impl<P: Subject> Registration<P> {
     pub fn add_to(self, mut registry: Registry, name: &'static str) -> Registry {
         // A program may register a built-in protocol again, to give it other jobs. Its data must stay in the backups.
         let replaced =
-            find(&registry, name).filter(|entry| (*entry as &dyn Any).is::<driver::Registration<P>>());
+            find(&registry, name).filter(|entry| (*entry as &dyn Any).is::<registration::Registration<P>>());
         let inherited_log = replaced.and_then(Entry::log);
         if let Some(alias) = self.alias {
             registry = registry.with_alias(name, alias);
@@ -108,26 +121,13 @@ impl<P: Subject> Registration<P> {
     }
 }
 
-/// Lets the deployed nodes of a protocol run the programs of their `programs.toml`.
-#[must_use]
-pub fn with_programs<P: Subject>(registration: Registration<P>, hooks: ProgramHooks<P>) -> Registration<P> {
-    Registration { programs: Some(hooks), ..registration }
-}
-
 /// What is known of a protocol without its type, in a program with the real engine.
-pub trait Entry: run::Entry {
-    /// Lives the recorded lives of a node again.
+pub trait Entry: entry::Entry {
+    /// Lives the recorded lives of a node again. `messages` notes what the node has sent and received.
     ///
     /// # Errors
     /// If there is no recording of it, or none that can be used.
-    fn replay(&self, dir: &Path, node: NodeId) -> Result<Vec<ReplayReport>, RecordingError> {
-        self.replay_with(dir, node, None)
-    }
-    /// The same, and notes what the node has sent and received.
-    ///
-    /// # Errors
-    /// The same as for [`replay`](Self::replay).
-    fn replay_with(
+    fn replay(
         &self,
         dir: &Path,
         node: NodeId,
@@ -169,17 +169,17 @@ pub fn find<'a>(registry: &'a Registry, name: &str) -> Option<&'a dyn Entry> {
 }
 
 /// What [`Registry::bind`] has made of a protocol that [`find`] has returned.
-pub(crate) fn with_policies(bound: &dyn run::Entry) -> &dyn Entry {
+pub(crate) fn with_policies(bound: &dyn entry::Entry) -> &dyn Entry {
     with_real_engine(bound).expect("a protocol keeps its driver when it gets policies")
 }
 
-fn with_real_engine(entry: &dyn run::Entry) -> Option<&dyn Entry> {
+fn with_real_engine(entry: &dyn entry::Entry) -> Option<&dyn Entry> {
     let Attachment { upgrade, .. } = entry.attachment()?.downcast_ref()?;
     upgrade(entry)
 }
 
 /// Whether a node with these parameters could offer these programs; none if its protocol runs no programs.
-pub(crate) fn check_programs(entry: &dyn run::Entry, params: &Node, programs: &LocalPrograms) -> Checked {
+pub(crate) fn check_programs(entry: &dyn entry::Entry, params: &Node, programs: &LocalPrograms) -> Checked {
     let Attachment { check_programs, .. } = entry.attachment()?.downcast_ref()?;
     check_programs(entry, params, programs)
 }
@@ -187,7 +187,7 @@ pub(crate) fn check_programs(entry: &dyn run::Entry, params: &Node, programs: &L
 type Checked = Option<Result<(), Problems>>;
 
 fn check_programs_of<P: Subject>(entry: &dyn Any, params: &Node, programs: &LocalPrograms) -> Checked {
-    let entry = entry.downcast_ref::<driver::Registration<P>>()?;
+    let entry = entry.downcast_ref::<registration::Registration<P>>()?;
     let offer = registered(entry).programs.as_ref()?.offer;
     let settings = entry.description.read_params(params);
     Some(settings.and_then(|mut settings| offer(&mut settings, programs.clone()).map(drop)))
@@ -225,7 +225,7 @@ struct Attachment {
 }
 
 /// A point of a scenario, for a run on machines.
-pub(crate) fn on_machines(ready: &dyn run::Ready) -> &dyn OnMachines {
+pub(crate) fn on_machines(ready: &dyn Ready) -> &dyn OnMachines {
     let typed = ready
         .for_real_engine()
         .and_then(|(prepared, attachment)| (attachment.downcast_ref::<Attachment>()?.on_machines)(prepared));
@@ -234,7 +234,7 @@ pub(crate) fn on_machines(ready: &dyn run::Ready) -> &dyn OnMachines {
 
 /// Who does the jobs of a run's real nodes.
 pub(crate) fn jobs_of<P: Subject>(prepared: &PreparedRun<P>) -> JobRunner<P> {
-    let driver = seedbed_runner::__private::driver_of(prepared).map(|driver| driver as &dyn Any);
+    let driver = prepared.driver().map(|driver| driver as &dyn Any);
     let registration = driver.and_then(<dyn Any>::downcast_ref::<Registration<P>>);
     registration.expect("`on_machines` returns only runs with a driver of this crate").jobs.clone()
 }
@@ -273,13 +273,13 @@ impl<P: Subject> Driver<P> for Registration<P> {
 }
 
 /// What [`Registration::add_to`] has put into an entry.
-fn registered<P: Subject>(entry: &driver::Registration<P>) -> &Registration<P> {
+fn registered<P: Subject>(entry: &registration::Registration<P>) -> &Registration<P> {
     let driver = entry.driver.as_deref().map(|driver| driver as &dyn Any);
     driver.and_then(<dyn Any>::downcast_ref).expect("`find` returns only entries with a driver of this crate")
 }
 
-impl<P: Subject> Entry for driver::Registration<P> {
-    fn replay_with(
+impl<P: Subject> Entry for registration::Registration<P> {
+    fn replay(
         &self,
         dir: &Path,
         node: NodeId,

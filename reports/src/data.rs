@@ -55,7 +55,7 @@ pub(crate) struct Data<'e> {
 
 impl<'e> Data<'e> {
     pub(crate) fn new(experiment: &'e Experiment) -> Data<'e> {
-        Data::of(experiment, samples::of_experiment(experiment, &[]))
+        Data::of(experiment, samples::of_experiment(experiment))
     }
 
     pub(crate) fn of(experiment: &'e Experiment, samples: Samples) -> Data<'e> {
@@ -64,8 +64,8 @@ impl<'e> Data<'e> {
         };
         Data {
             experiment,
-            requests: RequestTables::EMPTY,
-            failing_kinds: OrderedMap::new(),
+            requests: &experiment.requests,
+            failing_kinds: FailingKind::by_point(&experiment.requests),
             scales: OrderedMap::new(),
             keys: position(&[Role::Key]),
             levels: (0..experiment.columns_of(&[Role::Key]).count())
@@ -82,10 +82,6 @@ impl<'e> Data<'e> {
                 .collect(),
             samples,
         }
-    }
-
-    pub(crate) fn with_requests(self, requests: &'e RequestTables) -> Data<'e> {
-        Data { requests, failing_kinds: FailingKind::by_point(requests), ..self }
     }
 
     pub(crate) fn column(&self, name: &str) -> Option<&'e Column> {

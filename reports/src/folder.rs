@@ -8,7 +8,7 @@ use seedbed_settings::table::{guarded, unguarded};
 use seedbed_sort::ordered::OrderedSet;
 
 use crate::data::Data;
-use crate::requests::{RequestCount, RequestMark, RequestStep};
+use crate::requests::{RequestCount, RequestMark, RequestStep, RequestTables};
 use crate::rows::*;
 use crate::scale::{shown_unit, split_unit};
 use crate::terms::Terms;
@@ -87,6 +87,8 @@ pub struct Experiment {
     pub columns: Vec<Column>,
     pub runs: Vec<Run>,
     pub samples: Vec<Sample>,
+    pub thinned: Vec<Thinned>,
+    pub requests: RequestTables,
     pub spans: Vec<Span>,
     pub bars: Vec<Bar>,
     pub bar_nodes: Vec<BarNode>,
@@ -183,6 +185,8 @@ impl Experiment {
         write_rows(dir, &self.described())?;
         write_records(dir, "runs.csv", &self.runs_header(), self.runs.iter().map(run_record))?;
         write_rows(dir, &self.samples)?;
+        write_rows(dir, &self.thinned)?;
+        self.requests.write(dir)?;
         write_rows(dir, &self.spans)?;
         write_rows(dir, &self.bars)?;
         write_rows(dir, &self.bar_nodes)?;
@@ -234,6 +238,8 @@ impl Experiment {
             parameters: read_rows(dir)?,
             columns: read_rows(dir)?,
             samples: read_rows(dir)?,
+            thinned: read_rows(dir)?,
+            requests: RequestTables::read(dir)?,
             spans: read_rows(dir)?,
             bars: read_rows(dir)?,
             bar_nodes: read_rows(dir)?,

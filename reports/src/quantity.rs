@@ -102,7 +102,7 @@ impl Quantity {
 
 /// The order in which people list such texts: quantities first, by dimension and value; then words, those
 /// with numbers in them by these numbers (`node2` before `node10`). A total order.
-pub fn natural_order(a: &str, b: &str) -> Ordering {
+pub(crate) fn natural_order(a: &str, b: &str) -> Ordering {
     let by_value = match (Quantity::parse(a), Quantity::parse(b)) {
         (Some(x), Some(y)) => x.dimension.cmp(&y.dimension).then(x.base.total_cmp(&y.base)),
         (Some(_), None) => Ordering::Less,

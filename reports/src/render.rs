@@ -99,12 +99,12 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let mut experiment = Experiment::read(dir)?;
     let mut verdicts = Verdicts::read(dir)?;
     verdicts.omitted = crate::checks::omitted(&experiment, &verdicts);
-    let samples = samples::of_experiment(&experiment, &verdicts.thinned);
+    let samples = samples::of_experiment(&experiment);
     experiment.about.extend(samples::remarks(&samples));
     if !dir.join(Thinned::FILE).exists() && experiment.charts.iter().any(|chart| chart.x == "t_s") {
         experiment.about.extend(samples::of_old_series(&experiment));
     }
-    let mut data = Data::of(&experiment, samples).with_requests(&verdicts.requests);
+    let mut data = Data::of(&experiment, samples);
     let summary = summary::of_data(&data);
     data.scales = headlines::scales(&data, &summary);
     let differences = paired::differences(&data, &verdicts, dir)?;

@@ -60,8 +60,8 @@ pub fn gather<'r>(rows: impl IntoIterator<Item = &'r Sample>, thinned: &[Thinned
 }
 
 /// The same, completed from `runs.csv` where values are missing.
-pub(crate) fn of_experiment(experiment: &Experiment, thinned: &[Thinned]) -> Samples {
-    let mut samples = gather(&experiment.samples, thinned);
+pub(crate) fn of_experiment(experiment: &Experiment) -> Samples {
+    let mut samples = gather(&experiment.samples, &experiment.thinned);
     for (metric, runs) in &mut samples {
         let places = ["n", "mean", "max"].map(|figure| {
             let name = format!("{metric}.{figure}");

@@ -62,8 +62,7 @@ const COLUMNS: [&str; 18] = [
 
 /// Every metric at every point, by point and in the order of the columns.
 ///
-/// An [`Experiment`] lacks `thinned.csv`. If long runs have kept only some of their values, `sd` and `censored` are therefore estimates
-/// here, and exact in the summary of [`render`](crate::render()). Only `render` warns of the biased percentiles of a folder before 0.2.4.
+/// Only [`render`](crate::render()) warns of the biased percentiles of a folder before 0.2.4.
 pub fn summarise(experiment: &Experiment) -> Vec<Summary> {
     of_data(&Data::new(experiment))
 }

@@ -6,9 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Result;
 use crate::folder::{read_rows, write_rows};
-use crate::requests::RequestTables;
 use crate::rows::{Check, Row, Violation, finite_option, row};
-use crate::thinning::Thinned;
 
 /// What all checks of an experiment came to, also those that its scenario does not name.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -20,21 +18,8 @@ pub struct Verdicts {
     pub runs: Vec<RunVerdict>,
     /// The rows of `run_warnings.csv`.
     pub warnings: Vec<RunWarning>,
-    /// The outcomes of requests, for which the frozen [`Experiment`](crate::Experiment) has no field.
-    pub(crate) requests: RequestTables,
-    pub(crate) thinned: Vec<Thinned>,
     /// The checks that summaries leave out.
     pub(crate) omitted: Vec<String>,
-}
-
-/// The tables about requests.
-pub fn requests_of(verdicts: &Verdicts) -> &RequestTables {
-    &verdicts.requests
-}
-
-/// The same, to fill them.
-pub fn requests_of_mut(verdicts: &mut Verdicts) -> &mut RequestTables {
-    &mut verdicts.requests
 }
 
 /// What a scenario says of a check.
@@ -141,17 +126,6 @@ pub struct RunWarning {
 }
 row!(RunWarning, "run_warnings.csv", "point", "seed", "text");
 
-/// The rows of `thinned.csv`, for which [`crate::Experiment`] has no field.
-#[must_use]
-pub fn thinned_of(verdicts: &Verdicts) -> &[Thinned] {
-    &verdicts.thinned
-}
-
-/// The same, to add to them.
-pub fn thinned_of_mut(verdicts: &mut Verdicts) -> &mut Vec<Thinned> {
-    &mut verdicts.thinned
-}
-
 impl Verdicts {
     /// Reads the tables of a run folder. Those of an older folder are empty.
     pub fn read(dir: &Path) -> Result<Self> {
@@ -159,8 +133,6 @@ impl Verdicts {
             checks: read_rows(dir)?,
             runs: read_rows(dir)?,
             warnings: read_rows(dir)?,
-            requests: RequestTables::read(dir)?,
-            thinned: read_rows(dir)?,
             omitted: Vec::new(),
         })
     }
@@ -169,8 +141,6 @@ impl Verdicts {
     pub fn write(&self, dir: &Path) -> Result<()> {
         write_rows(dir, &self.checks)?;
         write_rows(dir, &self.runs)?;
-        self.requests.write(dir)?;
-        write_rows(dir, &self.thinned)?;
         write_rows(dir, &self.warnings)
     }
 

@@ -7,11 +7,14 @@
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use seedbed_core::settings::{Field, Fields, Setting, Shape};
-use seedbed_real::__private::{ClusterKeys, NodeKeys, NodeTable};
-use seedbed_scenarios::deploy::{Api, ClusterPlan, Limits, Member, NodePlan, SecretKey};
-use seedbed_scenarios::run::{Experiment, Registry, Request, Runs, Seeds, Shard, run_all, run_some};
-use seedbed_scenarios::scenario::{ScenarioFile, Threshold};
+use seedbed_contract::settings::{Field, Fields, Setting, Shape};
+use seedbed_real::deploy::{
+    Api, ClusterFile, ClusterPlan, Limits, Member, NodeFile, NodePlan, NodeTable, SecretKey,
+};
+use seedbed_runner::batch::runs::{Runs, Shard};
+use seedbed_runner::batch::{run_all, run_some};
+use seedbed_runner::experiment::{Experiment, Request, Seeds};
+use seedbed_runner::scenario::{Scenario, Threshold};
 use seedbed_sim::distribution::DistributionSpec;
 use seedbed_sim::fault::Selector;
 
@@ -45,9 +48,9 @@ fn every_key_is_described_as_the_format_has_it() {
 fn every_key_of_clusters_and_nodes_is_described_as_the_format_has_it() {
     let written = page(CLUSTERS);
     let sections = [
-        ("a cluster", ClusterKeys::shape()),
+        ("a cluster", ClusterFile::shape()),
         ("cluster.node", NodeTable::shape()),
-        ("a node", NodeKeys::shape()),
+        ("a node", NodeFile::shape()),
         ("node.api", Api::shape()),
         ("node.member", Member::shape()),
         ("limits", Limits::shape()),
@@ -63,8 +66,8 @@ fn every_key_of_clusters_and_nodes_is_described_as_the_format_has_it() {
         let file = workshop("clusters").join("example.toml");
         std::fs::write(&file, example.replace("seedbed-key-of-node-0", &key)).expect("it can be written");
         let read = match example.contains("[[member]]") {
-            true => NodePlan::load(&file, &Registry::ours()).err(),
-            false => ClusterPlan::load(&file, &[], &Registry::ours()).err(),
+            true => NodePlan::load(&file, &seedbed_full::protocols::built_in()).err(),
+            false => ClusterPlan::load(&file, &[], &seedbed_full::protocols::built_in()).err(),
         };
         assert!(read.is_none(), "{example}\n{}", read.map_or_else(String::new, |report| report.to_string()));
     }
@@ -95,7 +98,7 @@ fn every_example_can_be_run() {
         std::fs::write(&file, format!("{start}{example}")).expect("an example can be written");
         for is_quick in [false, true] {
             let request = Request { is_quick, seeds: Some(Seeds(0..1)), ..Request::default() };
-            let loaded = Experiment::load(&file, &Registry::ours(), request);
+            let loaded = Experiment::load(&file, &seedbed_full::protocols::built_in(), request);
             let experiment = loaded.unwrap_or_else(|report| panic!("{example}\n{report}"));
             if is_quick {
                 let broken = run_all(&experiment, &|_| ()).tables.violations;
@@ -116,7 +119,7 @@ fn every_file_and_metric_of_a_run_is_described() {
                     [workload]\nkind = \"constant\"\nevery = \"1s\"\n";
     let file = folder.join("scenario.toml");
     std::fs::write(&file, scenario).expect("a scenario can be written");
-    let registry = Registry::ours();
+    let registry = seedbed_full::protocols::built_in();
     let experiment = Experiment::load(&file, &registry, Request::default()).expect("it is right");
     let tables = run_all(&experiment, &|_| ()).tables;
     let own = registry.find("raft").expect("it is registered").metrics();
@@ -176,13 +179,13 @@ fn the_manual_shows_what_the_quick_start_prints() {
     let folder = workshop("quickstart");
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/quickstart.toml");
     let request = Request { program: "target/quick/seedbed-elections".into(), ..Request::default() };
-    let experiment = Experiment::load(Path::new(file), &Registry::ours(), request);
+    let experiment = Experiment::load(Path::new(file), &seedbed_full::protocols::built_in(), request);
     let experiment = experiment.unwrap_or_else(|report| panic!("{report}"));
     let mut runs = Runs::default();
     runs.add(run_some(&experiment, &runs.missing(&experiment, Shard::WHOLE), &|_| (), &|_| ())).unwrap();
-    let judged = runs.judged_results(&experiment);
-    judged.results.tables.write(&folder).expect("the tables can be written");
-    judged.verdicts.write(&folder).expect("the verdicts can be written");
+    let results = runs.results(&experiment);
+    results.tables.write(&folder).expect("the tables can be written");
+    results.verdicts.write(&folder).expect("the verdicts can be written");
     let rendered = seedbed_reports::render(&folder).expect("the report can be drawn");
     the_conclusion_holds(&rendered.summary);
     let printed = rendered.terminal(110);
@@ -241,7 +244,7 @@ fn workshop(name: &str) -> PathBuf {
 /// Every table that a scenario may hold, by its path.
 fn sections() -> Vec<(String, Fields)> {
     let mut found = Vec::new();
-    collect("scenario", &ScenarioFile::shape(), &mut found);
+    collect("scenario", &Scenario::shape(), &mut found);
     if let Shape::Either(shapes) = DistributionSpec::shape() {
         shapes.iter().for_each(|shape| collect("distribution", shape, &mut found));
     }

@@ -1,5 +1,4 @@
 //! The real engine: short runs of every protocol, and what it refuses.
-#![cfg(feature = "real")]
 
 #[path = "../../tests/support/slow_motion.rs"]
 mod slow_motion;
@@ -8,15 +7,19 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use seedbed_core::chunks::Chunks;
-use seedbed_core::contract::Subject;
-use seedbed_scenarios::real::Scratch;
-use seedbed_scenarios::run::{Engine, Experiment, Registry, Request, RunOutcome, Seeds, run_all_real};
+use seedbed_contract::Subject;
+use seedbed_core_published::chunks::Chunks;
+use seedbed_real::engine::Scratch;
+use seedbed_runner::batch::run_all_real;
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::experiment::{Experiment, Request, Seeds};
+use seedbed_runner::registry::Registry;
 use seedbed_sim::fault::Action;
 use seedbed_transport::host::JobRunner;
 
 fn load(name: &str, text: &str) -> Result<Experiment, String> {
-    load_from(&Registry::ours(), name, text)
+    load_from(&seedbed_full::protocols::built_in(), name, text)
 }
 
 fn load_from(registry: &Registry, name: &str, text: &str) -> Result<Experiment, String> {
@@ -150,7 +153,9 @@ fn jobs_are_done_by_the_services_that_were_registered_as_many_at_once_as_there_a
         running.fetch_sub(1, Ordering::SeqCst);
         outcome
     });
-    let registry = Registry::ours().with_services::<Chunks>("chunks", None, services);
+    let registry = seedbed_real::Registration::<Chunks>::default()
+        .jobs(services)
+        .add_to(seedbed_full::protocols::built_in(), "chunks");
     let text = |cores| {
         format!(
             "protocol = \"chunks\"\nrun.duration = \"2s\"\ncluster.nodes = 2\ncpu.cores = {cores}\n\

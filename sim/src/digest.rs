@@ -1,5 +1,7 @@
 //! Digests: fingerprints of runs. Runs with the same events have the same digest.
 
+use std::convert::Infallible;
+
 use postcard::ser_flavors::Flavor;
 use serde::Serialize;
 
@@ -87,14 +89,16 @@ impl Folder {
 
 impl Flavor for Folder {
     type Output = Self;
+    type PushError = Infallible;
+    type FinalizeError = Infallible;
 
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+    fn try_push(&mut self, byte: u8) -> Result<(), Infallible> {
         self.add(byte.into(), 1);
         Ok(())
     }
 
     #[inline]
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
+    fn try_extend(&mut self, bytes: &[u8]) -> Result<(), Infallible> {
         match *bytes {
             // Most numbers of nodes in a large cluster, of which each node may have a list.
             [low, high] => self.add(u64::from(low) | u64::from(high) << 8, 2),
@@ -103,10 +107,19 @@ impl Flavor for Folder {
         Ok(())
     }
 
-    fn finalize(mut self) -> postcard::Result<Self> {
+    fn finalize(mut self) -> Result<Self, Infallible> {
         self.digest.fold(self.word, !self.length);
         Ok(self)
     }
+}
+
+/// [`World::digest`](crate::World::digest), and how much it has read.
+#[derive(Clone, Copy, Debug)]
+pub struct MeasuredDigest {
+    /// The digest.
+    pub digest: u64,
+    /// The length of the encoded states.
+    pub state_bytes: u64,
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use seedbed_contract::__private::Footprint;
+use seedbed_contract::footprint::Footprint;
 use seedbed_contract::{
     Blob, BlobId, BlobInput, BlobState, CommandId, Data, LAZY_DELAY, NodeId, Protocol, Restore, Store, Tag,
 };
@@ -533,7 +533,7 @@ impl<R: Data> Disk<R> {
 
 /// The bytes a record takes in the log: its encoding and eight bytes of frame.
 pub(crate) fn record_size<R: Data>(record: &R) -> u64 {
-    postcard::experimental::serialized_size(record).map_or(8, |size| size as u64 + 8)
+    postcard::serialized_size(record).map_or(8, |size| size as u64 + 8)
 }
 
 /// Jobs find intact blobs only.

@@ -4,8 +4,6 @@
 //! describes what goes wrong and when, [`distribution`] draws random durations, [`topology`] reads
 //! latencies between regions, and [`overlay`] makes graphs of neighbours.
 
-#[doc(hidden)]
-pub mod __private;
 mod class;
 pub mod clock;
 mod cpu;
@@ -21,24 +19,13 @@ pub mod topology;
 mod watch;
 mod world;
 
-/// The older names of [`distribution`].
-#[deprecated = "use `distribution`"]
-pub mod law {
-    pub use crate::distribution::{
-        Adjust, Distribution as Law, DistributionError as LawError, DistributionSpec as Spec,
-        DistributionSpecError as SpecError, Files, GAMMA_SHAPES, LONGEST, SAMPLES_MAX, SIGMA_MAX, Unit,
-        WEIBULL_SHAPES,
-    };
-}
-
 pub use class::{CLASSES_MAX, Class, Classes};
 pub use cpu::{CpuModel, Discipline};
-pub use digest::Digest;
+pub use digest::{Digest, MeasuredDigest};
 pub use disk::{DiskModel, Loss};
 pub use seedbed_contract::distribution;
 pub use seedbed_contract::table;
 pub use watch::{Down, Drop, Watch};
 pub use world::{
-    CrashPoint, JobRunner, MODEL_VERSION, Perform, RecordedLife, Replaying, Services, Setup, Tally, Usage,
-    World,
+    CrashPoint, JobRunner, MODEL_VERSION, Perform, RecordedLife, Replaying, Setup, Tally, Usage, World,
 };

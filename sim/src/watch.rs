@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use seedbed_contract::{Blob, BlobId, CommandId, EffectOf, InputOf, Life, NodeId, Protocol, Wire};
+use seedbed_contract::{Blob, BlobId, CommandId, EffectOf, InputOf, Life, NodeId, Protocol};
 
 use crate::fault::Action;
 use crate::world::World;
@@ -39,10 +39,10 @@ pub trait Watch<P: Protocol> {
     /// that the sender has sent in this life. Numbers rise, with gaps.
     #[inline]
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, ordinal: u64, message: &P::Message) {}
-    /// The message of the next call of [`sent`](Self::sent) or [`delivered`](Self::delivered) has this
-    /// [true kind](seedbed_contract::Wire::true_kind).
+    /// Precedes each call of [`sent`](Self::sent) and [`delivered`](Self::delivered), with all that the message's
+    /// [kind](seedbed_contract::Wire::kind) depends on.
     #[inline]
-    fn true_kind(&mut self, kind: &'static str) {}
+    fn next_message(&mut self, message: &P::Message, from: NodeId, blob: Option<&Blob>) {}
     /// A message arrived, and the receiver is about to handle it.
     #[inline]
     fn delivered(&mut self, world: &World<P>, from: NodeId, to: NodeId, message: &P::Message) {}
@@ -117,8 +117,8 @@ macro_rules! forward {
         fn sent(&mut $self, world: &World<P>, from: NodeId, to: NodeId, ordinal: u64, message: &P::Message) {
             $($to.sent(world, from, to, ordinal, message);)+
         }
-        fn true_kind(&mut $self, kind: &'static str) {
-            $($to.true_kind(kind);)+
+        fn next_message(&mut $self, message: &P::Message, from: NodeId, blob: Option<&Blob>) {
+            $($to.next_message(message, from, blob);)+
         }
         fn delivered(&mut $self, world: &World<P>, from: NodeId, to: NodeId, message: &P::Message) {
             $($to.delivered(world, from, to, message);)+
@@ -207,17 +207,4 @@ pub enum Down {
     SyncFailed,
     /// The log is damaged in the middle, so the node must not start.
     LogDamaged,
-}
-
-/// Calls [`Watch::true_kind`] if the message has one. For most protocols, this compiles to nothing.
-#[inline(always)]
-pub(crate) fn tell_true_kind<P: Protocol>(
-    watch: &mut (impl Watch<P> + ?Sized),
-    message: &P::Message,
-    from: NodeId,
-    blob: Option<&Blob>,
-) {
-    if let Some(kind) = message.true_kind(from, blob) {
-        watch.true_kind(kind);
-    }
 }

@@ -148,8 +148,8 @@ fn refusal(root: &Value, schema: &Value, value: &Value) -> Option<String> {
             "maxItems" => {
                 value.as_array().is_none_or(|items| items.len() as u64 <= given.as_u64().unwrap_or(0))
             }
-            // These only tell editors more: other tests read such texts, and old names are accepted.
-            "pattern" | "deprecated" => true,
+            // This only tells editors more: other tests read such texts.
+            "pattern" => true,
             "items" => return value.as_array()?.iter().find_map(|item| refusal(root, given, item)),
             "required" => value.as_object().is_none_or(|table| {
                 list(given).iter().all(|name| table.contains_key(name.as_str().expect("a name")))

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use seedbed::contract::*;
-use seedbed::scenarios::explain::why;
-use seedbed::scenarios::hunt::{Search, Target};
-use seedbed::scenarios::run::{Experiment, Registry, Request};
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::explain::why;
+use seedbed_runner::hunt::{Search, Target};
+use seedbed_runner::registry::Registry;
 
 use crate::fixture::Fixture;
 

@@ -6,9 +6,11 @@ use std::sync::Arc;
 use seedbed::contract::{
     Blob, CommandId, Context, Dice, Effect, EffectOf, Input, InputOf, Keys, Life, NodeId, Subject, Time,
 };
-use seedbed::replication::{EmbedsLog, Record, Refusal};
-use seedbed_core::scheduler::cluster as hubs;
-use seedbed_core::{cache, objects, services};
+use seedbed_core_cache as cache;
+use seedbed_core_files as objects;
+use seedbed_core_functions as services;
+use seedbed_core_log::{EmbedsLog, Record, Refusal};
+use seedbed_core_tasks::cluster as hubs;
 
 use crate::fixture::Fixture;
 
@@ -39,7 +41,7 @@ fn each_protocol_with_a_log_lists_the_checks_of_raft() {
     let fixture = Fixture::new("embedded-list");
     for protocol in PROTOCOLS {
         let listed = fixture.seedbed(["list", protocol]).out;
-        for check in seedbed::replication::PROMISES {
+        for check in seedbed_core_log::PROMISES {
             assert!(listed.contains(check.name), "{protocol} lacks {}", check.name);
         }
     }
@@ -240,7 +242,7 @@ fn a_node_whose_log_has_halted_serves_nothing() {
     assert!(files.ignores(Input::Message { from, message: objects::Message::Fetch(blob.id()), blob: None }));
     assert!(files.ignores(Input::Timer { timer: objects::Timer::Heartbeat }));
 
-    let mut functions = Halted::<services::Services>::start();
+    let mut functions = Halted::<services::FunctionNode>::start();
     let listed = services::JobOutcome::Listed(vec![("once".into(), false)]);
     functions.step(Input::Ran { job: services::Job::List, outcome: listed });
     let call = services::Call { name: "once".into(), parameters: String::new() };

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use seedbed::contract::*;
-use seedbed::scenarios::hunt::Target;
-use seedbed::scenarios::run::{Experiment, Registry, Request};
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::hunt::Target;
+use seedbed_runner::registry::Registry;
 
 use crate::fixture::Fixture;
 

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use seedbed_core::settings::{Node, Table, Value};
-use seedbed_scenarios::run::{Experiment, Registry, Request};
+use seedbed_contract::settings::{Node, Table, Value};
+use seedbed_runner::experiment::{Experiment, Request};
 use seedbed_sim::distribution::Files;
 
 use crate::fixture::Fixture;
@@ -77,7 +77,7 @@ impl Files for Counted<'_> {
 
 #[test]
 fn each_file_is_read_once_for_all_points() {
-    let (fixture, registry) = (fixture("read-once"), Registry::ours());
+    let (fixture, registry) = (fixture("read-once"), seedbed::protocols::built_in());
     let folder = fixture.path("");
     let files = Counted { folder: &folder, reads: RefCell::default(), kept: RefCell::default() };
     for text in [SCHEDULER, EDGES] {

@@ -56,8 +56,10 @@ fn a_key_is_made_once_and_its_public_half_shown() {
 #[test]
 fn a_token_is_one_line_and_shows_nothing_of_the_key() {
     let fixture = node("tokens", "127.0.0.1:7100");
-    let (one, other) =
-        (line(&fixture, &["token", "new"]), line(&fixture, &["token", "new", "NODE.toml", "--lasts", "5m"]));
+    let (one, other) = (
+        line(&fixture, &["token", "new"]),
+        line(&fixture, &["token", "new", "NODE.toml", "--lifetime", "5m"]),
+    );
     assert!(one.starts_with("seedbed1-") && one != other);
     let secret = fixture.read("key");
     let secret = secret.trim().rsplit(' ').next().unwrap();

@@ -24,6 +24,7 @@ mod keys;
 mod library;
 mod metric_names;
 mod no_effect;
+mod packages;
 mod pieces;
 mod portable;
 mod readers;

@@ -3,10 +3,10 @@
 //! A custom policy that declares one of these names is refused, so a new metric belongs in `replaceable_metrics`.
 
 use seedbed::contract::Subject;
-use seedbed::election::{bully, raft, ring, swim};
-use seedbed::objects::Files;
-use seedbed::scheduler::cluster::Cluster;
-use seedbed::sync::replica::Replica;
+use seedbed_core_documents::replica::Replica;
+use seedbed_core_elections::{bully, raft, ring, swim};
+use seedbed_core_files::Files;
+use seedbed_core_tasks::cluster::Cluster;
 
 #[test]
 fn the_scheduler_keeps_its_main_metrics() {

@@ -5,11 +5,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use seedbed::contract::{NodeId, Protocol, Subject};
-use seedbed::election::Command;
-use seedbed::election::raft::{Parameters, Raft};
+use seedbed_core_elections::Command;
+use seedbed_core_elections::raft::{Parameters, Raft};
 use seedbed_transport::Limits;
 use seedbed_transport::host::{Setup, start};
-use seedbed_transport::link::{Config, memory::Net};
+use seedbed_transport::link::Config;
+use seedbed_transport::link::memory::Net;
 use seedbed_transport::recording::{About, Recorder};
 use seedbed_transport::store::memory::Memory;
 

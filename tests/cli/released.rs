@@ -3,7 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use seedbed::scenarios::run::{FinishedRun, Journal};
+use seedbed_runner::batch::journal::Journal;
+use seedbed_runner::batch::runs::FinishedRun;
 
 use crate::fixture::{Fixture, csv};
 

@@ -103,7 +103,7 @@ fn work_is_a_factor_for_a_workflow() {
     let spans = |name: &str, work: &str| {
         makespans(&fixture, name, 1, "worker = [{ cores = 4 }]", &format!("{FILE}, work = {work}"))
     };
-    assert_about(spans("old", r#"{ law = "constant", of = "2s" }"#)[0], 20.0);
+    assert_about(spans("long", r#"{ distribution = "constant", value = "2s" }"#)[0], 20.0);
     assert_about(spans("short", r#""500ms""#)[1], 5.0);
     let measured = r#"{ distribution = "empirical", file = "measured.csv", unit = "s" }"#;
     assert_about(spans("measured", measured)[0], 30.0);

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use seedbed::reports::Experiment;
+use seedbed_reports::Experiment;
 
 use crate::fixture::{Fixture, csv};
 

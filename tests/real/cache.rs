@@ -205,7 +205,7 @@ fn a_client_with_a_cookie_takes_nothing_from_the_others() {
 
 #[test]
 fn a_cache_of_an_https_origin_does_not_start_without_root_certificates() {
-    let fixture = Fixture::of("cache-roots", "cloud", seedbed::scenarios::run::Registry::ours());
+    let fixture = Fixture::of("cache-roots", "cloud", seedbed::protocols::built_in());
     let cache = "[service.cache.params]\norigin = 'https://127.0.0.1:1'\nlisten = '127.0.0.1:0'";
     fixture.write_cluster("cloud.toml", &format!("nodes = 1\n{cache}"));
     fixture.write("no-roots.pem", "");

@@ -133,7 +133,7 @@ fn the_number_of_hubs_is_not_lowered() {
 
 #[test]
 fn a_planted_flaw_is_told_by_up_the_log_and_status() {
-    let fixture = Fixture::of("changes-flaw", "cloud", seedbed::scenarios::run::Registry::ours());
+    let fixture = Fixture::of("changes-flaw", "cloud", seedbed::protocols::built_in());
     for (file, told) in [
         ("protocol = 'kv'\nparams.flaw = 'unsynced'", "unsynced"),
         ("service.kv.flaw = 'none'\nservice.files = { copies = 1, log.flaw = 'repeats' }", "log.repeats"),

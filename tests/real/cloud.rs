@@ -111,7 +111,7 @@ fn all_services_outlast_a_killed_node_and_a_restored_backup() {
     app.done("kv put colour blue");
     app.done("docs create orders");
     assert_eq!(app.send("PUT /api/v1/collections/orders/documents/a?copies=5", r#"{"n":7}"#).0, 201);
-    app.done("task submit --service primes --argument 100 --wait");
+    app.done("task submit --program primes --argument 100 --wait");
     let check = |fixture: &Fixture, node| {
         let app = Client::of(fixture, node, "app");
         for (line, expected) in

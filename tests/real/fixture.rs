@@ -12,8 +12,8 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use seedbed::scenarios::deploy::{Home, NodePlan, Process};
-use seedbed::scenarios::run::Registry;
+use seedbed_real::deploy::{Home, NodePlan, Process};
+use seedbed_runner::registry::Registry;
 use serde_json::{Value, json};
 use ureq::Agent;
 
@@ -72,7 +72,7 @@ pub(crate) struct CommandOutput {
 
 impl Fixture {
     pub(crate) fn new(name: &str) -> Self {
-        Self::of(name, "five", Registry::ours())
+        Self::of(name, "five", seedbed::protocols::built_in())
     }
 
     /// For a cluster that the test sets up itself.
@@ -116,7 +116,7 @@ impl Fixture {
 
     /// With this cluster, running.
     pub(crate) fn up_with(name: &str, cluster: &'static str, file: &str, more: &[&str]) -> Self {
-        let fixture = Self::of(name, cluster, Registry::ours());
+        let fixture = Self::of(name, cluster, seedbed::protocols::built_in());
         let path = format!("{cluster}.toml");
         fixture.write_cluster(&path, file);
         let told = fixture.seedbed(["up", &path, "--dir", cluster, "--detach"].iter().chain(more));

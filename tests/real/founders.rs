@@ -2,8 +2,7 @@
 
 use std::fs;
 
-use seedbed::scenarios::deploy::NodePlan;
-use seedbed::scenarios::run::Registry;
+use seedbed_real::deploy::NodePlan;
 
 use crate::cloud::Client;
 use crate::fixture::{CommandOutput, Fixture, within, within_showing};
@@ -42,7 +41,7 @@ fn start(fixture: &mut Fixture, folder: &str) -> usize {
 }
 
 fn plan(fixture: &Fixture, folder: &str) -> Option<NodePlan> {
-    NodePlan::load(&fixture.path(&format!("{folder}/NODE.toml")), &Registry::ours()).ok()
+    NodePlan::load(&fixture.path(&format!("{folder}/NODE.toml")), &seedbed::protocols::built_in()).ok()
 }
 
 fn ask(fixture: &Fixture, folder: &str, line: &str) -> Option<CommandOutput> {

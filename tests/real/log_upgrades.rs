@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::thread;
 
 use seedbed::contract::{Machine, Moment, Never, Page};
-use seedbed::replication::{MachineSubject, Parameters};
+use seedbed_core_log::{MachineSubject, Parameters};
 use serde::Serialize;
 use serde_json::{Value, json};
 

@@ -3,8 +3,7 @@
 use std::fs;
 
 use rustix::process::Signal;
-use seedbed::scenarios::deploy::NodePlan;
-use seedbed::scenarios::run::Registry;
+use seedbed_real::deploy::NodePlan;
 use serde_json::{Value, json};
 
 use crate::cloud::{ADMIN, Client};
@@ -68,7 +67,7 @@ cleanup = ["/bin/sh", "-c", "rm -f FOLDER/held/part; : >FOLDER/cleaned/{@run}"]
 pub(crate) const TOKEN: &str = "farm/token";
 
 pub(crate) fn up(name: &str, cluster: &'static str, file: &str) -> Fixture {
-    let fixture = Fixture::of(name, cluster, Registry::ours());
+    let fixture = Fixture::of(name, cluster, seedbed::protocols::built_in());
     for folder in ["held", "cleaned"] {
         fs::create_dir(fixture.path(folder)).expect("a folder of the test");
     }
@@ -477,7 +476,7 @@ fn neither_a_module_less_task_nor_an_old_grant_starts_a_program() {
     for line in ["--file task.json", "--program wasm --stdin argument --tag program:say --validation none"] {
         assert!(admin.run(&format!("task submit {line}")).err.contains("needs a module"), "{line}");
     }
-    let limits = seedbed::scheduler::call::Limits::default();
+    let limits = seedbed_core_tasks::call::Limits::default();
     let spec =
         json!({ "call": { "service": "Wasm", "argument": ENCODED, "module": null, "limits": limits } });
     for kind in ["Submit", "SubmitOnce", "SubmitProfiled"] {
@@ -512,7 +511,8 @@ fn no_join_backup_or_scenario_supplies_a_list() {
     assert_eq!(tags(&fixture), json!([]));
     assert!(!fixture.path("new/programs.toml").exists() && !fixture.read("new/NODE.toml").contains("/bin/"));
     // It has an API token of its own, which neither its node nor the hub takes tasks with.
-    let plan = NodePlan::load(&fixture.path("new/NODE.toml"), &Registry::ours()).expect("its file");
+    let plan =
+        NodePlan::load(&fixture.path("new/NODE.toml"), &seedbed::protocols::built_in()).expect("its file");
     let own = plan.file.api.listen.expect("an HTTP API").to_string();
     within("its API", || fixture.ask_joined("new", "/api/v1/status"));
     fixture.write("task.json", r#"{"program": "say", "values": {"word": "x"}}"#);

@@ -2,7 +2,6 @@
 
 use std::process::Command;
 
-use seedbed::scenarios::run::Registry;
 use serde_json::json;
 
 use crate::cloud::Client;
@@ -12,7 +11,7 @@ const STORED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/stored/7af6e75/
 const STORED_TASKS: u64 = 400;
 
 fn unpacked(name: &str) -> Fixture {
-    let fixture = Fixture::of(name, "hubs", Registry::ours());
+    let fixture = Fixture::of(name, "hubs", seedbed::protocols::built_in());
     let tar = Command::new("tar").args(["-xJf", STORED, "-C"]).arg(fixture.path("")).status();
     assert!(tar.expect("tar runs").success());
     fixture.write_cluster("hubs.toml", &fixture.read("hubs.toml"));

@@ -165,7 +165,7 @@ fn the_command_gives_tasks_and_reads_what_came_of_them() {
         assert_eq!(told.code, Some(0), "{told:?}");
         told.out
     };
-    let primes = ["submit", "--service", "primes", "--argument", "1000", "--wait"];
+    let primes = ["submit", "--program", "primes", "--argument", "1000", "--wait"];
     assert_eq!(done(tasks(&fixture, HUB, &primes)), "168\n");
     assert_eq!(done(tasks(&fixture, HUB, &["result", "0"])), "168");
     assert_eq!(
@@ -184,7 +184,7 @@ fn the_command_gives_tasks_and_reads_what_came_of_them() {
     let json: Value =
         serde_json::from_str(&done(tasks(&fixture, HUB, &["list", "--limit", "1", "--json"]))).expect("JSON");
     assert_eq!(json["task"], 0);
-    let long = done(tasks(&fixture, HUB, &["submit", "--service", "stand-in", "--work", "20s"]));
+    let long = done(tasks(&fixture, HUB, &["submit", "--program", "stand-in", "--work", "20s"]));
     done(tasks(&fixture, HUB, &["cancel", long.trim()]));
     let workers = done(tasks(&fixture, HUB, &["workers"]));
     assert!(workers.lines().count() == 4 && workers.contains("cores free"), "{workers}");
@@ -210,15 +210,15 @@ fn the_command_gives_tasks_and_reads_what_came_of_them() {
     write_module("mistyped.wasm", "", "i32");
     let module = done(tasks(&fixture, HUB, &["module", "traps.wasm"]));
     fixture.write("long.wasm", &"x".repeat((4 << 20) + 1));
-    let run = ["submit", "--service", "wasm", "--module", module.trim(), "--wait"];
+    let run = ["submit", "--program", "wasm", "--module", module.trim(), "--wait"];
     let broken = tasks(&fixture, HUB, &run);
     assert!(broken.code == Some(1) && broken.out.contains("failed"), "{broken:?}");
     for (node, arguments, code, told) in [
         (HUB, &["status", "77"][..], 1, "there is no task 77"),
         (HUB, &["result", long.trim()], 1, "is cancelled"),
         (HUB, &["submit"], 2, "--program"),
-        (HUB, &["submit", "--service", "prime"], 2, "primes"),
-        (HUB, &["submit", "--service", "wasm"], 2, "needs a module"),
+        (HUB, &["submit", "--program", "prime"], 2, "primes"),
+        (HUB, &["submit", "--program", "wasm"], 2, "needs a module"),
         (HUB, &["module", "no.wasm"], 2, "binary format"),
         (HUB, &["module", "imports.wasm"], 2, "imports `now` of `env`"),
         (HUB, &["module", "mistyped.wasm"], 2, "`run(i32, i32) -> i64`"),

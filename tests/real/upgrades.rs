@@ -8,9 +8,10 @@ use std::sync::Arc;
 use std::thread;
 
 use seedbed::contract::*;
-use seedbed::replication::Group;
-use seedbed::scenarios::deploy::ClusterPlan;
-use seedbed::scenarios::run::Registry;
+use seedbed_core_log::Group;
+use seedbed_real::Registration;
+use seedbed_real::deploy::ClusterPlan;
+use seedbed_runner::registry::Registry;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -149,9 +150,13 @@ impl<W: Words> Subject for Numbers<W> {
 }
 
 fn registry(version: &str) -> Registry {
+    fn with<A: Subject, B: Subject>() -> Registry {
+        let registry = Registration::<A>::default().add_to(seedbed::protocols::built_in(), "numbers");
+        Registration::<B>::default().add_to(registry, "sum")
+    }
     match version {
-        "1" => Registry::ours().with::<Numbers<First>>("numbers").with::<Group<Sum<First>>>("sum"),
-        _ => Registry::ours().with::<Numbers<Second>>("numbers").with::<Group<Sum<Second>>>("sum"),
+        "1" => with::<Numbers<First>, Group<Sum<First>>>(),
+        _ => with::<Numbers<Second>, Group<Sum<Second>>>(),
     }
 }
 
@@ -160,7 +165,7 @@ fn registry(version: &str) -> Registry {
 fn node() {
     let (Ok(file), Ok(version)) = (std::env::var(NODE), std::env::var(VERSION)) else { return };
     let registry = registry(&version);
-    let plan = seedbed::scenarios::deploy::NodePlan::load(Path::new(&file), &registry).unwrap();
+    let plan = seedbed_real::deploy::NodePlan::load(Path::new(&file), &registry).unwrap();
     let ended = plan.host(&registry).unwrap().serve();
     ended.unwrap_or_else(|error| panic!("{error}"));
 }

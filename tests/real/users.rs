@@ -61,7 +61,7 @@ fn users_see_their_own_keys_collections_and_tasks() {
     let fixture = up("users-grants");
     let admin = Client::of(&fixture, 1, ADMIN);
     let shop = admin.user("shop", "kv:write:shop/ documents:write:shop-* tasks:write");
-    let submit = "task submit --service primes --argument 100 --wait";
+    let submit = "task submit --program primes --argument 100 --wait";
     for line in ["docs create shop-orders", "docs create wages", "kv put other 1", submit] {
         admin.done(line);
     }

@@ -1,17 +1,23 @@
 //! The real world: the nodes that ran in a simulator run on sockets, disks and clocks.
 //!
-//! This crate joins the package `seedbed-runtime`, which knows no protocol, with the REST resources of all built-in systems.
+//! A [`Host`](host) owns one node: it takes inputs in turn, steps the protocol, and carries out the effects. What it
+//! stands on is pluggable: a [`Link`](link::Link) carries frames between nodes, a [`Store`](store::Store) keeps records and
+//! blobs, [`Watch`](host::Watch) looks on. The [`http`] API shows its state and takes commands. Nothing here knows a protocol.
 
+pub mod agreement;
+pub mod background_errors;
+pub mod clock;
+pub mod durable;
+pub mod durations;
+pub mod host;
 pub mod http;
+pub mod identity;
+pub mod limits;
+pub mod link;
+pub mod open_files;
+pub mod recording;
+pub mod spool;
+pub mod store;
+pub mod task;
 
-pub use seedbed_runtime::{
-    Limits, agreement, clock, durations, host, identity, limits, link, recording, store, task,
-};
-pub use seedbed_system_cache::proxy as cache;
-pub use seedbed_system_documents::rest as documents;
-pub use seedbed_system_files::rest as objects;
-pub use seedbed_system_functions::rest as services;
-pub use seedbed_system_kv::rest as kv;
-pub use seedbed_system_tasks::compute;
-pub use seedbed_system_tasks::rest as tasks;
-pub use seedbed_system_users::rest as access;
+pub use limits::Limits;

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::Popularity;
 use seedbed_contract::distribution::{Files, Reading};
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::popularity::Popularity;
 use seedbed_contract::settings::{Bytes, Node, Probability, Problems, Setting, Shape, Table, Value};
 use seedbed_contract::{Dice, Keys, Life, NodeId};
 use serde::{Deserialize, Serialize};
@@ -85,19 +85,10 @@ impl Setting for Load {
 }
 
 impl Load {
-    /// Reads the trace with this function, or draws the requests if the load names no trace.
+    /// Reads or draws the requests, once for all points of a sweep.
     ///
     /// # Errors
     /// The key whose file cannot be used, and why.
-    pub fn supply(
-        &mut self,
-        read: &mut dyn FnMut(&str) -> Result<String, String>,
-    ) -> Result<(), (&'static str, String)> {
-        let text = self.written.trace.as_deref().map_or_else(|| Ok(String::new()), read);
-        self.supply_shared(&|_: &str| text.clone())
-    }
-
-    /// Reads or draws the requests, once for all points of a sweep.
     pub fn supply_shared(&mut self, files: &dyn Files) -> Result<(), (&'static str, String)> {
         let Written { keys, zipf, requests, sample, per_seed, trace, trace_keys, .. } = &self.written;
         if *per_seed && (trace.is_some() || *sample != 0) {

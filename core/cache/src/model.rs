@@ -128,7 +128,7 @@ impl Cache {
         match waiter {
             Waiter::Client(id) => cx.reply_now(id, Reply::Content(content.fetch)),
             Waiter::Edge((to, number)) => {
-                let response = Blob::new(postcard::to_allocvec(&(content, version)).unwrap_or_default());
+                let response = Blob::new(postcard::to_vec(&(content, version)).unwrap_or_default());
                 self.mesh.send(to, Header::Response(number), response, cx);
             }
         }

@@ -198,7 +198,7 @@ impl Machine for Purges {
     }
 
     fn page(&mut self, _: &[u8]) -> Page {
-        Page { bytes: postcard::to_allocvec(self).unwrap_or_default().into(), next: None }
+        Page { bytes: postcard::to_vec(self).unwrap_or_default().into(), next: None }
     }
 
     fn load(&mut self, page: &[u8]) -> bool {

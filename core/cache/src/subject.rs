@@ -7,8 +7,7 @@ use seedbed_contract::{
     Answer, Check, CommandId, Declarations, Dice, Directions, FaultKind, Findings, Gauge, Metric, NodeId,
     Observation, Probe, RequestOutcome, RunEvent, Stopwatch, Subject, Time, Turn, UnusedKey, View,
 };
-use seedbed_core_log::__private::{SECOND_LOG_REASON, has_founded_second_log};
-use seedbed_core_log::{self as replication, LogProbe};
+use seedbed_core_log::{self as replication, LogProbe, SECOND_LOG_REASON};
 
 use super::{Cache, Command, Config, Load, Notice, Parameters, Purge, Purges, Reply, policy};
 
@@ -84,7 +83,7 @@ impl Subject for Cache {
             Directions::new().lower(&["purge_ms"]).higher(&["offload"]).neither(&["origin_fetches"]);
         let mut declarations = Declarations::default()
             .with_directions(directions)
-            .with_following(|node: &Self| replication::__private::followed_leader(&node.log));
+            .with_following(|node: &Self| node.log.followed_leader());
         declarations.retries.is_definite_failure = |reply| matches!(reply, Reply::Log(replication::Outcome::Refused(refusal)) if refusal.is_certain());
         declarations
     }
@@ -145,13 +144,6 @@ impl Subject for Cache {
         ];
         gauges.extend(self.log.group_gauges());
         gauges
-    }
-
-    fn supply(
-        load: &mut Load,
-        read: &mut dyn FnMut(&str) -> Result<String, String>,
-    ) -> Result<(), (&'static str, String)> {
-        load.supply(read)
     }
 
     fn supply_shared(load: &mut Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
@@ -288,7 +280,7 @@ impl Probe<Cache> for CacheProbe {
                     self.answers += 1;
                     self.answers_after_purge += u64::from(purged > Time::ZERO);
                     if let Some(at) = self.fetched.get(number).filter(|at| **at < purged)
-                        && !has_founded_second_log(&self.log)
+                        && !self.log.has_founded_second_log()
                     {
                         findings.violation("purged-is-gone", view.now(), || {
                             format!("{node} serves {path} of {at}, purged at {purged}")
@@ -325,7 +317,7 @@ impl Probe<Cache> for CacheProbe {
         if check == "purged-is-gone" && self.answers_after_purge == 0 {
             return Some("no request was answered after a purge of its path".into());
         }
-        if check == "purged-is-gone" && has_founded_second_log(&self.log) {
+        if check == "purged-is-gone" && self.log.has_founded_second_log() {
             return Some(SECOND_LOG_REASON.into());
         }
         self.log.not_judged(check)

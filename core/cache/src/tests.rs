@@ -44,7 +44,7 @@ fn hit_ratios_on_the_oltp_trace() {
     let folder = std::path::Path::new(&folder);
     let (packed, mut load) = (std::fs::read(folder.join("cache/arc-OLTP.lis.zst")).unwrap(), Load::default());
     load.written.trace = Some(String::new());
-    load.supply(&mut |_| {
+    load.supply_shared(&|_: &str| {
         Ok(std::io::read_to_string(ruzstd::decoding::StreamingDecoder::new(&packed[..]).unwrap()).unwrap())
     })
     .unwrap();
@@ -59,7 +59,7 @@ fn each_policy_fills_its_capacity_and_none_beats_belady() {
     for (sample, capacity) in (0..).zip([1, 2, 3, 9, 10, 50, 101]) {
         let mut load = Load::default();
         (load.written.sample, load.written.keys, load.written.requests) = (sample, 4 * capacity, 3000);
-        load.supply(&mut |_| unreachable!()).unwrap();
+        load.supply_shared(&|_: &str| unreachable!()).unwrap();
         let hits = |policy| hits(&load, policy, capacity);
         assert_eq!(Policy::ALL.iter().copied().map(hits).max(), Some(hits(Policy::Belady)));
     }

@@ -13,9 +13,11 @@ mod sites;
 #[cfg(test)]
 mod tests;
 
-use seedbed_contract::__private::{Notes, are_units, has_any, size_unit};
 use seedbed_contract::distribution::{Reading, RowsUsed};
 use seedbed_contract::settings::Bytes;
+use seedbed_contract::table::margins::are_units;
+use seedbed_contract::table::notes::Notes;
+use seedbed_contract::table::unit::{has_any, size_unit};
 use seedbed_contract::table::{Cell, ColumnName, Decimal, cell, excerpt};
 
 use crate::sizes::SIZE_MAX;

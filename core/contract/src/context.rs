@@ -189,13 +189,13 @@ impl<'a, P: Protocol> Context<'a, P> {
     /// until the node calls [`sync`](Self::sync) or writes a later record with [`persist`](Self::persist).
     #[inline]
     pub fn write(&mut self, record: P::Record) {
-        self.reserve_one().push_back(Effect::write(Tag(0), record));
+        self.reserve_one().push_back(Effect::Write { part: Tag(0), record });
     }
 
     /// Syncs all records that the node has written so far. [`send`](Self::send) and [`reply`](Self::reply) wait for that.
     #[inline]
     pub fn sync(&mut self) {
-        self.reserve_one().push_back(Effect::sync());
+        self.reserve_one().push_back(Effect::Sync);
     }
 
     /// Appends a record to one part of the log. Each part has checkpoints of its own. Parts that embedded protocols use must
@@ -253,14 +253,14 @@ impl<'a, P: Protocol> Context<'a, P> {
     #[inline]
     pub fn set_after_sync(&mut self, timer: P::Timer) {
         self.sync();
-        self.reserve_one().push_back(Effect::set_after_sync(timer));
+        self.reserve_one().push_back(Effect::SetAfterSync { timer });
     }
 
     /// Ends the node's process, because the node cannot continue safely. Later effects of the step do not happen, and nothing
     /// leaves that still waits for the disk. The node stays down until a fault restarts it or the run heals.
     #[cold]
     pub fn halt(&mut self, reason: &str) {
-        self.reserve_one().push_back(Effect::halt(reason));
+        self.reserve_one().push_back(Effect::Halt { reason: reason.into() });
     }
 
     /// Cancels a timer. Does nothing if it is not set.
@@ -471,16 +471,17 @@ fn lift<P: Protocol, C: Protocol>(
     effect: EffectOf<C>,
     lifted: &mut Lifted<C>,
 ) -> Option<EffectOf<P>> {
-    let outer = |tag: Tag| tag.lifted(|part| wrap.tag(part));
     Some(match effect {
         Effect::Send { to, durable, message, blob } => {
             Effect::Send { to, durable, message: wrap.message(message), blob }
         }
         Effect::SetTimer { timer, after } => Effect::SetTimer { timer: wrap.timer(timer), after },
         Effect::CancelTimer { timer } => Effect::CancelTimer { timer: wrap.timer(timer) },
-        Effect::Persist { tag, record } => Effect::Persist { tag: outer(tag), record: wrap.record(record) },
+        Effect::Persist { tag, record } => {
+            Effect::Persist { tag: wrap.tag(tag), record: wrap.record(record) }
+        }
         Effect::Checkpoint { tag, records } => Effect::Checkpoint {
-            tag: outer(tag),
+            tag: wrap.tag(tag),
             records: records.into_iter().map(|record| wrap.record(record)).collect(),
         },
         Effect::Reply { id, durable, reply } => {
@@ -491,9 +492,13 @@ fn lift<P: Protocol, C: Protocol>(
             lifted.notices.push(notice);
             return None;
         }
-        Effect::StoreBlob { tag, blob } => Effect::StoreBlob { tag: outer(tag), blob },
-        Effect::LoadBlob { tag, id } => Effect::LoadBlob { tag: outer(tag), id },
+        Effect::StoreBlob { tag, blob } => Effect::StoreBlob { tag: wrap.tag(tag), blob },
+        Effect::LoadBlob { tag, id } => Effect::LoadBlob { tag: wrap.tag(tag), id },
         Effect::DropBlob { id } => Effect::DropBlob { id },
         Effect::Run { job } => Effect::Run { job: wrap.job(job) },
+        Effect::Write { part, record } => Effect::Write { part: wrap.tag(part), record: wrap.record(record) },
+        Effect::Sync => Effect::Sync,
+        Effect::SetAfterSync { timer } => Effect::SetAfterSync { timer: wrap.timer(timer) },
+        Effect::Halt { reason } => Effect::Halt { reason },
     })
 }

@@ -1,12 +1,10 @@
 //! What a protocol declares through [`Subject::declarations`](crate::Subject::declarations).
 
-use std::any::Any;
 use std::fmt;
 
 use crate::footprint::AdjustFootprint;
 use crate::hardware::{FitToHardware, JobDemands};
 use crate::leadership::conditions::{NO_TWO_LEASES, TERMS_NEVER_GO_BACK};
-use crate::raw::RawWriter;
 use crate::ready::Vote;
 use crate::ready::votes::ONE_VOTE_PER_TERM;
 use crate::request_kind::RequestKind;
@@ -34,12 +32,9 @@ pub type VoteIn<P> = fn(&<P as Protocol>::Message) -> Option<Vote>;
 /// Whether a node takes these nodes for a quorum.
 pub type IsQuorum<P> = fn(&P, &[NodeId]) -> bool;
 
-/// Makes a raw writer from the configuration and the `Vec` of the `Subject::Load` of all workloads.
-type RawWriterOfLoads<P> = fn(&<P as Protocol>::Config, &dyn Any) -> Box<dyn RawWriter<P>>;
-
 /// Further facts about a protocol. Start from [`Default`], and add those that apply.
 #[non_exhaustive]
-pub struct Declarations<P: Protocol> {
+pub struct Declarations<P: Subject> {
     /// Which values of the protocol's metrics win a comparison.
     pub directions: Directions,
     /// Whether a command exists only for scenarios, on either engine. A deployed node refuses it. By default, none does.
@@ -71,12 +66,12 @@ pub struct Declarations<P: Protocol> {
     /// The name of the encoding of the protocol's messages and records. `None` if no other protocol shares it.
     #[doc(hidden)]
     pub encoding: Option<&'static str>,
-    /// Whether the commands of a `Subject::Load` are special to the user's type, so that no built-in protocol gets them.
+    /// Whether the commands of a workload are special to the user's type, so that no built-in protocol gets them.
     #[doc(hidden)]
-    pub has_own_commands: fn(&dyn Any) -> bool,
-    /// The number of consecutive keys that a read of a `Subject::Load` stands for, such as the fields of a document.
+    pub has_own_commands: fn(&P::Load) -> bool,
+    /// The number of consecutive keys that a read of a workload stands for, such as the fields of a document.
     #[doc(hidden)]
-    pub keys_per_read: fn(&dyn Any) -> u32,
+    pub keys_per_read: fn(&P::Load) -> u32,
     /// Lets the protocol's parameters default to the machines of a scenario.
     #[doc(hidden)]
     pub fit_to_hardware: Option<FitToHardware<P>>,
@@ -89,12 +84,9 @@ pub struct Declarations<P: Protocol> {
     /// Why a request of this kind has failed, although its reply is final and right, as for the download of an absent file.
     #[doc(hidden)]
     pub miss: fn(&str, &P::Reply) -> Option<&'static str>,
-    /// A low estimate of the bytes of memory that a run needs for the given number of commands of a `Subject::Load`.
+    /// A low estimate of the bytes of memory that a run needs for the given number of commands of a workload.
     #[doc(hidden)]
-    pub memory_needed: fn(&dyn Any, &P::Config, u64) -> u64,
-    /// Replaces `Subject::raw_writer` if the tables need what only the workloads know, such as the names of users.
-    #[doc(hidden)]
-    pub raw_writer: Option<RawWriterOfLoads<P>>,
+    pub memory_needed: fn(&P::Load, &P::Config, u64) -> u64,
     /// Tells the check `bounded-state` what a node is meant to keep.
     #[doc(hidden)]
     pub footprint: AdjustFootprint<P>,
@@ -143,7 +135,7 @@ pub struct LogLine {
     pub is_warning: bool,
 }
 
-impl<P: Protocol> Default for Declarations<P> {
+impl<P: Subject> Default for Declarations<P> {
     fn default() -> Self {
         Self {
             directions: Directions::new(),
@@ -164,7 +156,6 @@ impl<P: Protocol> Default for Declarations<P> {
             request_kinds: &[],
             miss: |_, _| None,
             memory_needed: |_, _, _| 0,
-            raw_writer: None,
             footprint: |_, whole| Some(whole),
             whole_run_metrics: &[],
             readers: |_, _| None,
@@ -180,7 +171,7 @@ impl<P: Protocol> Default for Declarations<P> {
     }
 }
 
-impl<P: Protocol> Declarations<P> {
+impl<P: Subject> Declarations<P> {
     /// Sets the [`directions`](Self::directions).
     #[must_use]
     pub fn with_directions(self, directions: Directions) -> Self {
@@ -250,7 +241,7 @@ pub fn all_checks<P: Subject>() -> Vec<Check> {
     checks
 }
 
-impl<P: Protocol> fmt::Debug for Declarations<P> {
+impl<P: Subject> fmt::Debug for Declarations<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Declarations").field("directions", &self.directions).finish_non_exhaustive()
     }

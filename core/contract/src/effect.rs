@@ -1,6 +1,6 @@
 //! The effects of a node: everything that a step can ask for.
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::{Blob, BlobId, CommandId, Duration, NodeId, Protocol, Tag};
 
@@ -10,11 +10,10 @@ use super::{Blob, BlobId, CommandId, Duration, NodeId, Protocol, Tag};
 /// Effects are carried out in order. A message or reply marked `durable` waits until all earlier records of
 /// the node are on disk, so that the node promises nothing that it could forget in a crash.
 ///
-/// Some tags and durations are [reserved](super::reserved) for `write`, `sync`, `set_after_sync` and `halt`. Call
-/// [`decode`](Self::decode) before you match an effect on a timer or on the disk.
-///
 /// The type parameters are the protocol's message, timer, reply, record, notice and job: see [`EffectOf`].
-#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+// Recordings hold fingerprints of encoded effects, so variants are only appended.
+#[derive(Clone, Debug, Eq, Hash, PartialEq, Serialize)]
+#[non_exhaustive]
 pub enum Effect<M, T, A, R, N, J> {
     /// Sends a message, and perhaps a blob attached.
     Send {
@@ -39,7 +38,7 @@ pub enum Effect<M, T, A, R, N, J> {
         /// The name of the timer.
         timer: T,
     },
-    /// Appends a record to the log.
+    /// Appends a record to the log, and syncs it.
     Persist {
         /// The part of the log to which the record belongs.
         tag: Tag,
@@ -91,6 +90,25 @@ pub enum Effect<M, T, A, R, N, J> {
     Run {
         /// The job.
         job: J,
+    },
+    /// Appends a record to the log without a sync.
+    Write {
+        /// The part of the log to which the record belongs.
+        part: Tag,
+        /// The record.
+        record: R,
+    },
+    /// Syncs all earlier records.
+    Sync,
+    /// Sets a timer that fires when all earlier records are on disk. A [`Sync`](Self::Sync) comes before it.
+    SetAfterSync {
+        /// The name of the timer.
+        timer: T,
+    },
+    /// Ends the node's process. Later effects of the step do not happen.
+    Halt {
+        /// Why the node cannot continue.
+        reason: String,
     },
 }
 

@@ -3,6 +3,11 @@
 use serde::ser::{Error, SerializeTuple};
 use serde::{Serialize, Serializer};
 
+/// Why postcard cannot encode a value into memory.
+pub type EncodeError = postcard::SerializerError<std::convert::Infallible, std::convert::Infallible>;
+/// Why postcard cannot decode a slice.
+pub type DecodeError = postcard::DeserializerError<postcard::UnexpectedEnd, std::convert::Infallible>;
+
 /// Bytes that postcard has made of some values. Postcard encodes this as it would encode those values, so digests and sizes do not
 /// change. Formats for people refuse it.
 #[derive(Clone, Copy, Debug)]

@@ -4,6 +4,7 @@ use super::NodeId;
 
 crate::choice! {
     /// A fault kind that `seedbed hunt` can add to a run.
+    #[non_exhaustive]
     pub enum FaultKind {
         /// Power failures, which lose all unsynced data.
         Crash,

@@ -20,7 +20,9 @@
 //! bytes.
 
 use bytes::Bytes;
-use postcard::ser_flavors::Flavor;
+use std::convert::Infallible;
+
+use postcard::ser_flavors::{BufferFull, Flavor};
 
 use super::{Blob, BlobId, Lane, Life, Wire};
 
@@ -161,7 +163,7 @@ fn write_short<M: Wire>(message: &M, out: &mut Vec<u8>) -> Result<(), FrameError
             out.truncate(start + length);
             Ok(())
         }
-        Err(postcard::Error::SerializeBufferFull) => {
+        Err(postcard::SerializerError::PushError(_)) => {
             out.truncate(start);
             write(message, out)
         }
@@ -189,7 +191,7 @@ fn write_with<M: Wire>(message: &M, blob: &Blob, out: &mut Vec<u8>) -> Result<()
 
 /// Appends a message of any length.
 fn write<M: Wire>(message: &M, out: &mut Vec<u8>) -> Result<(), FrameError> {
-    out.extend_from_slice(&postcard::to_allocvec(message).map_err(|_| FrameError::Body)?);
+    out.extend_from_slice(&postcard::to_vec(message).map_err(|_| FrameError::Body)?);
     Ok(())
 }
 
@@ -201,9 +203,9 @@ struct SliceWriter<'a> {
 
 impl SliceWriter<'_> {
     #[inline(always)]
-    fn put(&mut self, bytes: &[u8]) -> postcard::Result<()> {
+    fn put(&mut self, bytes: &[u8]) -> Result<(), BufferFull> {
         let end = self.length + bytes.len();
-        let place = self.room.get_mut(self.length..end).ok_or(postcard::Error::SerializeBufferFull)?;
+        let place = self.room.get_mut(self.length..end).ok_or(BufferFull)?;
         place.copy_from_slice(bytes);
         self.length = end;
         Ok(())
@@ -212,14 +214,16 @@ impl SliceWriter<'_> {
 
 impl Flavor for SliceWriter<'_> {
     type Output = usize;
+    type PushError = BufferFull;
+    type FinalizeError = Infallible;
 
     #[inline(always)]
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+    fn try_push(&mut self, byte: u8) -> Result<(), BufferFull> {
         self.put(&[byte])
     }
 
     #[inline(always)]
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
+    fn try_extend(&mut self, bytes: &[u8]) -> Result<(), BufferFull> {
         // Most parts are small numbers, and a call of the copy function would take longer than copying them.
         match *bytes {
             [a] => self.put(&[a]),
@@ -229,7 +233,7 @@ impl Flavor for SliceWriter<'_> {
         }
     }
 
-    fn finalize(self) -> postcard::Result<usize> {
+    fn finalize(self) -> Result<usize, Infallible> {
         Ok(self.length)
     }
 }
@@ -334,12 +338,7 @@ impl Sealed<'_> {
 /// Decodes a message that must take all of these bytes.
 #[inline(always)]
 fn whole<M: Wire>(bytes: &[u8]) -> Result<M, FrameError> {
-    let mut deserializer = postcard::Deserializer::from_bytes(bytes);
-    let message = M::deserialize(&mut deserializer).map_err(|_| FrameError::Body)?;
-    match deserializer.finalize() {
-        Ok([]) => Ok(message),
-        _ => Err(FrameError::Body),
-    }
+    postcard::from_bytes_exact(bytes).map_err(|_| FrameError::Body)
 }
 
 /// Finds the first frame of `bytes` and checks its header, without decoding the body. It allocates nothing.

@@ -235,10 +235,10 @@ mod tests {
 
     #[test]
     fn the_wire_cannot_bring_what_is_not_canonical() {
-        let loose = postcard::to_allocvec("{ \"a\" : 1 }").unwrap();
+        let loose = postcard::to_vec("{ \"a\" : 1 }").unwrap();
         let read: Json = postcard::from_bytes(&loose).unwrap();
         assert_eq!(read.as_str(), "{\"a\":1}");
-        let broken = postcard::to_allocvec("{").unwrap();
+        let broken = postcard::to_vec("{").unwrap();
         assert!(postcard::from_bytes::<Json>(&broken).is_err());
     }
 }

@@ -21,51 +21,71 @@
 //! - A simulated world is a value, and can be copied.
 
 mod blob;
-mod cached_condition;
+#[doc(hidden)]
+pub mod cached_condition;
 mod client;
 mod context;
-mod declarations;
+#[doc(hidden)]
+pub mod declarations;
 mod declared;
 mod dice;
 mod effect;
-mod encoded;
+#[doc(hidden)]
+pub mod encoded;
 mod faults;
-mod footprint;
+#[doc(hidden)]
+pub mod footprint;
 pub mod frame;
 mod gantt;
-mod hardware;
+#[doc(hidden)]
+pub mod hardware;
 mod input;
 mod json;
-mod leadership;
+#[doc(hidden)]
+pub mod leadership;
 mod machine;
-mod observe;
+#[doc(hidden)]
+pub mod observe;
 mod occasion;
 mod overlay;
 pub mod policy;
-mod popularity;
+#[doc(hidden)]
+pub mod popularity;
 mod population;
-mod progress;
+#[doc(hidden)]
+pub mod progress;
 mod protocol;
 pub mod raw;
 pub mod ready;
 pub mod refusal;
+#[doc(hidden)]
+pub mod remarks;
 pub mod rendezvous;
-mod request_kind;
-pub mod reserved;
-mod retries;
-mod run_event;
+#[doc(hidden)]
+pub mod request_kind;
+#[doc(hidden)]
+pub mod retries;
+#[doc(hidden)]
+pub mod run_event;
 mod speed;
-mod split;
-mod step;
+#[doc(hidden)]
+pub mod split;
+#[doc(hidden)]
+pub mod step;
 mod stopwatch;
-mod stream;
+#[doc(hidden)]
+pub mod stream;
 mod subject;
 mod system_input;
 mod tariff;
 pub mod testing;
-mod unused_key;
+#[doc(hidden)]
+pub mod unused_key;
 pub mod users;
-mod workload_keys;
+#[doc(hidden)]
+pub mod variant;
+#[doc(hidden)]
+pub mod workload_keys;
 
 pub use blob::{Blob, BlobId, BlobInput, BlobState, Tag};
 pub use client::{Client, ClientContext, ClientEffect, ClientInput, CloneClient};
@@ -115,50 +135,3 @@ pub use seedbed_settings::{
     __about, __default, __describe, __line, __name, __optional, __put, __setting, __shape, __take,
     __wrong_field,
 };
-
-/// For the other crates of this workspace only.
-#[doc(hidden)]
-pub mod __private {
-    pub use seedbed_settings::__private::*;
-
-    pub use crate::cached_condition::{CachedCondition, Scan, Summary};
-    pub use crate::declarations::{Base, IsQuorum, LogLine, VoteIn, all_checks};
-    pub use crate::encoded::Encoded;
-    pub use crate::footprint::{AdjustFootprint, Footprint};
-    pub use crate::hardware::{
-        Bandwidths, FitToHardware, Fitting, Hardware, JobDemands, Latencies, ModelRemarks, NodeClass,
-        NodeHardware, Paths, Reconfigure,
-    };
-    pub use crate::leadership::census::{Belief, Census, Claimant};
-    pub use crate::leadership::conditions::{
-        ELECTION_CONDITIONS, NO_TWO_LEASES, Successors, TERMS_NEVER_GO_BACK,
-    };
-    pub use crate::leadership::roles_table::RolesTable;
-    pub use crate::leadership::terms::Terms;
-    pub use crate::leadership::{
-        Leader, Leadership, by_roles, election_metrics, has_degraded_link, is_linked,
-    };
-    pub use crate::observe::LogWrites;
-    pub use crate::policy::end::end_hooks;
-    pub use crate::policy::factory::direction_of_policy;
-    pub use crate::policy::instance::call_user;
-    pub use crate::popularity::Popularity;
-    pub use crate::progress::{MIN_PEER_RATE, time_at_min_rate};
-    pub use crate::ready::judge::{ready_cases, ready_holds_again};
-    pub use crate::ready::votes::{ONE_VOTE_PER_TERM, Votes};
-    pub use crate::request_kind::RequestKind;
-    pub use crate::retries::Retries;
-    pub use crate::run_event::Sender;
-    pub use crate::split::{Group, MetricPart, SplitBy, Splittable};
-    pub use crate::step::{StepRule, last_step};
-    pub use crate::stream::Stream;
-    pub use crate::unused_key::Readers;
-    pub use crate::workload_keys::{Preloading, read_generator, workload_setup, workload_shape};
-}
-
-/// The older name of [`MetricKind`].
-#[deprecated = "use `MetricKind`"]
-pub type Yield = MetricKind;
-/// The older name of [`StateSpan`].
-#[deprecated = "use `StateSpan`"]
-pub type Span = StateSpan;

@@ -147,6 +147,7 @@ pub fn all_follow_one_liar<P: Protocol>(
 
 /// An event of a run, as a probe sees it.
 #[derive(Debug)]
+#[non_exhaustive]
 pub enum Observation<'a, P: Protocol> {
     /// A node reported an event with [`Context::notify`](super::Context::notify).
     Notice {
@@ -341,6 +342,9 @@ pub struct Findings {
     pub violated: BTreeMap<&'static str, u64>,
     /// For a violated check or condition, the commands that show it. The incident page opens at them.
     pub evidence: BTreeMap<&'static str, Vec<CommandId>>,
+    /// The warnings, and the checks that could not be judged.
+    #[doc(hidden)]
+    pub remarks: crate::remarks::Remarks,
 }
 
 /// The number of violations of each check that are kept with their message.

@@ -33,20 +33,20 @@ pub trait Wire: Data {
     /// The size of this message in bytes, without a blob attached. Simulated bandwidths use it.
     /// By default, the length of the message's encoding.
     fn size(&self) -> u64 {
-        postcard::experimental::serialized_size(self).map_or(0, |size| size as u64)
+        postcard::serialized_size(self).map_or(0, |size| size as u64)
     }
 
-    /// All names that [`true_kind`](Self::true_kind) can return. They must differ from those of the variants.
-    fn true_kinds() -> &'static [&'static str] {
-        &[]
+    /// All names that [`kind`](Self::kind) can return. By default, those of the variants.
+    #[must_use]
+    fn kinds() -> Vec<&'static str> {
+        crate::variant::names::<Self>().to_vec()
     }
 
-    /// What this message means, if its variant only carries it: earlier versions of a protocol may be unable to read a new variant.
-    /// Logs, traffic metrics and `[[message]]` know this kind beside the variant. `from` has sent it with `blob`.
-    #[inline]
-    fn true_kind(&self, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
+    /// The kind of this message in logs, traffic metrics and `[[message]]`, when `from` sends it with `blob`. By default, the name
+    /// of its variant, or `None` if the type is not an enum.
+    fn kind(&self, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
         let _ = (from, blob);
-        None
+        crate::variant::name_of(self)
     }
 
     /// The bulk data that this message stands for.

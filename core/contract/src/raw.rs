@@ -14,6 +14,14 @@ pub trait RawWriter<P: Protocol>: Send {
     /// `messages`.
     fn tables(&self) -> Vec<RawTable>;
 
+    /// Gets the commands of all workloads before the run, for tables that need what only these know, such as the names of users.
+    fn set_loads(&mut self, loads: &[P::Load])
+    where
+        P: crate::Subject,
+    {
+        let _ = loads;
+    }
+
     /// Handles what [`Probe::observe`](crate::Probe::observe) gets.
     fn observe(&mut self, what: &Observation<'_, P>, view: &dyn View<P>, rows: &mut dyn Rows);
 

@@ -349,30 +349,18 @@ pub trait Subject: Protocol {
     }
 
     /// Reads the files that `[workload.command]` names, such as a log of jobs, and keeps their content in
-    /// `load`. `read` returns the text of a file, whose path is relative to the scenario's folder. Seedbed
-    /// calls this before the runs.
+    /// `load`. Paths are relative to the scenario's folder. With `files.shared`, all points of a sweep have one copy of the content.
+    /// Seedbed calls this before the runs.
     ///
     /// # Errors
     /// The key that names the file, and a message for the user about what is wrong with the file.
-    fn supply(
-        load: &mut Self::Load,
-        read: &mut dyn FnMut(&str) -> Result<String, String>,
-    ) -> Result<(), (&'static str, String)> {
-        let _ = (load, read);
+    fn supply_shared(load: &mut Self::Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
+        let _ = (load, files);
         Ok(())
     }
 
-    /// Does what [`supply`](Self::supply) does, and by default calls it. Implement it if the content is large: with
-    /// `files.shared`, all points of a sweep have one copy of it.
-    ///
-    /// # Errors
-    /// The same as for [`supply`](Self::supply).
-    fn supply_shared(load: &mut Self::Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
-        Self::supply(load, &mut |name| files.read(name))
-    }
-
     /// Adapts the commands to the configuration, such as the size of tasks to that of machines. Seedbed calls this
-    /// before the runs, after [`supply`](Self::supply).
+    /// before the runs, after [`supply_shared`](Self::supply_shared).
     fn fit(load: &mut Self::Load, config: &Self::Config) {
         let _ = (load, config);
     }

@@ -1,6 +1,4 @@
 //! A test bench for one node: a test feeds it inputs by hand, and looks at the effects.
-//!
-//! `write`, `sync`, `set_after_sync` and `halt` have no variant in `Effect`, so match on `effect.decode()`.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,15 +9,12 @@ use super::{Context, Dice, Duration, Effect, EffectOf, Input, InputOf, Keys, Lif
 ///
 /// The bench returns the effects of a step, and carries out none. So it also returns those after a halt, which an engine drops.
 ///
-/// `write`, `sync`, `set_after_sync` and `halt` have [no variant of their own](super::reserved) in [`Effect`]. To find them, use
-/// [`Effect::decode`]:
-///
 /// ```
-/// # use seedbed_contract::{Protocol, reserved::Decoded, testing::Bench};
+/// # use seedbed_contract::{Effect, Protocol, testing::Bench};
 /// # fn test<P: Protocol>(mut bench: Bench<P>, message: P::Message) {
 /// let effects = bench.hear(1, message);
-/// assert!(matches!(effects[0].decode(), Decoded::Write { .. }));
-/// assert_eq!(effects[1].decode(), Decoded::Sync);
+/// assert!(matches!(effects[0], Effect::Write { .. }));
+/// assert!(matches!(effects[1], Effect::Sync));
 /// # }
 /// ```
 #[derive(Debug)]

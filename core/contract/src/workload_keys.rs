@@ -31,7 +31,7 @@ pub trait CommandGenerator<P: Subject>: Send + Sync {
         false
     }
 
-    /// Takes the place of [`Subject::command`]. `load` has been through [`Subject::supply`] and [`Subject::fit`].
+    /// Takes the place of [`Subject::command`]. `load` has been through [`Subject::supply_shared`] and [`Subject::fit`].
     fn command(&self, load: &P::Load, turn: Turn, dice: &mut Dice<'_>) -> Option<P::Command>;
 
     /// The data that must be stored before the clients start.

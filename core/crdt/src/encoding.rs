@@ -2,13 +2,14 @@
 //!
 //! Serde hands these to `collect_map` and `collect_seq`, where the name of the type tells them from ordered collections.
 
+use seedbed_contract::encoded::EncodeError;
 use serde::ser::{self, Serialize, Serializer};
 
 /// The name of the newtype as which [`UpdateIds`](crate::custom::UpdateIds) are serialised.
 pub(crate) const IDS_NAME: &str = "seedbed::UpdateIds";
 
-pub(crate) fn encode(value: &impl Serialize) -> postcard::Result<Vec<u8>> {
-    postcard::to_allocvec(&sorted(value))
+pub(crate) fn encode(value: &impl Serialize) -> Result<Vec<u8>, EncodeError> {
+    postcard::to_vec(&sorted(value))
 }
 
 /// A value whose hashed collections are serialised in the order of their encodings. It is read back like the value itself.

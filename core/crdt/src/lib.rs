@@ -27,6 +27,20 @@ use serde::de::DeserializeOwned;
 
 pub use replica::Replica;
 
+// For the Python package, which has its own CRDTs and protocols.
+#[doc(hidden)]
+pub use self::{
+    custom::intake::{Accepted, Intake},
+    data_type::{DataType, Disagreement, Guest, ModelKind, Operations, shortened},
+    experiment::judge::{self, Replicas, SyncJudge, Told},
+    experiment::workload::Load,
+    messages::{Command, Json},
+    native::typed_history,
+    parameters::{Gossip, Parameters},
+    sequence::resolve as resolve_edit,
+    subject::{REQUEST_KINDS, command_kind, with_staleness},
+};
+
 /// A state that replicas update on their own, and merge in any order. It begins as its default.
 ///
 /// The laws compare states with `==`, so that must ignore whatever carries no meaning, such as the order of a list.
@@ -99,57 +113,5 @@ impl Origin {
     #[must_use]
     pub const fn new(writer: u64, time: Time) -> Self {
         Self { writer, time }
-    }
-}
-
-/// For the other crates of this workspace only.
-#[doc(hidden)]
-pub mod __private {
-    use crate::custom::UpdateIds;
-    use crate::custom::ids::Dot;
-    pub use crate::custom::intake::{Accepted, Intake};
-    pub use crate::data_type::{DataType, Disagreement, Guest, ModelKind, Operations, shortened};
-    pub use crate::experiment::judge::{self, Replicas, SyncJudge, Told};
-    pub use crate::experiment::workload::Load;
-    pub use crate::messages::{Command, Json};
-    use crate::models::{Event, Past};
-    pub use crate::native::typed_history;
-    pub use crate::parameters::{Gossip, Parameters};
-    pub use crate::sequence::resolve as resolve_edit;
-    pub use crate::subject::{REQUEST_KINDS, command_kind, with_staleness};
-
-    /// What the replica of an event had.
-    #[derive(Debug)]
-    pub enum SeenBy<'a> {
-        /// The number of events of each writer, itself included.
-        Counts(&'a std::collections::BTreeMap<u64, u64>),
-        /// These updates. The event itself has this number.
-        Reported { ids: &'a UpdateIds, number: u64 },
-    }
-
-    /// What the replica of this event had.
-    pub fn seen_by<Operation>(event: &Event<Operation>) -> SeenBy<'_> {
-        match &event.past {
-            Past::Counted(seen) => SeenBy::Counts(&seen.0),
-            Past::Reported(ids) => SeenBy::Reported { ids, number: event.number },
-        }
-    }
-
-    /// The encoding of a set.
-    #[must_use]
-    pub fn ids_to_bytes(ids: &UpdateIds) -> Vec<u8> {
-        postcard::to_allocvec(ids).expect("plain data can be encoded")
-    }
-
-    /// The set with this encoding.
-    #[must_use]
-    pub fn ids_from_bytes(bytes: &[u8]) -> Option<UpdateIds> {
-        postcard::from_bytes(bytes).ok()
-    }
-
-    /// Whether the set has the update of this writer with this number.
-    #[must_use]
-    pub fn ids_contain(ids: &UpdateIds, writer: u64, number: u64) -> bool {
-        ids.contains(Dot { writer, number })
     }
 }

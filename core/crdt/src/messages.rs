@@ -70,7 +70,7 @@ impl Wire for Message {
 }
 
 pub(crate) fn encoded_size(value: &impl Serialize) -> u64 {
-    postcard::experimental::serialized_size(value).expect("plain data can be encoded") as u64
+    postcard::serialized_size(value).expect("plain data can be encoded") as u64
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]

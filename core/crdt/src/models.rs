@@ -37,7 +37,26 @@ pub(crate) enum Past {
     Reported(UpdateIds),
 }
 
+/// What the replica of an event had.
+#[derive(Debug)]
+#[doc(hidden)]
+pub enum SeenBy<'a> {
+    /// The number of events of each writer, itself included.
+    Counts(&'a BTreeMap<u64, u64>),
+    /// These updates. The event itself has this number.
+    Reported { ids: &'a UpdateIds, number: u64 },
+}
+
 impl<Operation> Event<Operation> {
+    /// What its replica had.
+    #[doc(hidden)]
+    pub fn seen(&self) -> SeenBy<'_> {
+        match &self.past {
+            Past::Counted(seen) => SeenBy::Counts(&seen.0),
+            Past::Reported(ids) => SeenBy::Reported { ids, number: self.number },
+        }
+    }
+
     /// Whether its replica already had the other operation. Two operations are concurrent if neither has seen the other.
     #[must_use]
     pub fn has_seen(&self, other: &Self) -> bool {

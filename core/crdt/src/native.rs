@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use seedbed_contract::__private::call_user;
+use seedbed_contract::policy::instance::call_user;
 use seedbed_contract::{Dice, Metric, Turn};
 use serde::de::DeserializeOwned;
 

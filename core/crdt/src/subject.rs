@@ -1,11 +1,12 @@
 //! The replica as a subject of experiments.
 
-use seedbed_contract::__private::{Base, RequestKind};
+use seedbed_contract::declarations::Base;
+use seedbed_contract::request_kind::RequestKind;
 use seedbed_contract::settings::Problem;
 use seedbed_contract::{
     Answer, Check, Declarations, Dice, Directions, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey,
 };
-use seedbed_core_documents::__private::STALENESS;
+use seedbed_core_documents::STALENESS;
 
 use crate::Replica;
 use crate::data_type::Source;
@@ -25,13 +26,13 @@ pub const REQUEST_KINDS: &[RequestKind] = &[
 ];
 
 /// Those of a protocol with the workload [`Load`]. Low values of these metrics win.
-pub(crate) fn declarations<P: Subject>(base: Base, metrics: &[Metric]) -> Declarations<P> {
+pub(crate) fn declarations<P: Subject<Load = Load>>(base: Base, metrics: &[Metric]) -> Declarations<P> {
     let names: Vec<&'static str> = metrics.iter().chain(&STALENESS).map(|metric| metric.name).collect();
     let mut declarations = Declarations::default().with_directions(Directions::new().lower(&names));
     declarations.base = Some(base);
     declarations.request_kinds = REQUEST_KINDS;
-    declarations.has_own_commands = |load| load.downcast_ref().is_some_and(Load::is_of_type);
-    declarations.keys_per_read = |load| load.downcast_ref().map_or(1, Load::keys_per_read);
+    declarations.has_own_commands = Load::is_of_type;
+    declarations.keys_per_read = Load::keys_per_read;
     declarations
 }
 

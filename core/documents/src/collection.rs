@@ -87,6 +87,9 @@ pub enum FieldKind {
     Counter,
     /// A set of values. An element that one replica adds while another one removes it stays.
     Set,
+    /// An object is one value, as an array is: each write replaces it as a whole, and the last writer wins. In the path of such a
+    /// field, the name `*` stands for every name. Since version 4 of the protocol.
+    Atomic,
 }
 
 impl FieldKind {
@@ -98,6 +101,7 @@ impl FieldKind {
                 "it takes a number from -9.2e12 to 9.2e12 with at most six decimals, or {\"$add\": number}"
             }
             Self::Set => "it takes an array, or {\"$add\": [..], \"$remove\": [..]}",
+            Self::Atomic => "it takes any value",
         }
     }
 }
@@ -108,15 +112,17 @@ impl fmt::Display for FieldKind {
             Self::MultiValue => "multi-value",
             Self::Counter => "counter",
             Self::Set => "set",
+            Self::Atomic => "atomic",
         })
     }
 }
 
 /// The rules by which the documents of a collection merge.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
-#[serde(try_from = "StoredSchema", into = "StoredSchema")]
+#[serde(try_from = "(Deletes, Vec<(Pointer, FieldKind)>)", into = "(Deletes, Vec<(Pointer, FieldKind)>)")]
 pub struct Schema {
     deletes: Deletes,
+    /// The fields that are not atomic. A write looks these up, but must match each of its objects with all atomic ones.
     fields: OrderedMap<Pointer, FieldKind>,
     atomic: OrderedSet<Pointer>,
 }
@@ -125,13 +131,19 @@ impl Schema {
     /// A schema with these kinds of fields.
     ///
     /// # Errors
-    /// If a field is named twice, is the root or `_id`, or is below another field of the schema.
+    /// If a field is named twice, is the root or `_id`, or is below another field of the schema. See also
+    /// [`with_atomic`](Self::with_atomic).
     pub fn new(
         deletes: Deletes,
         fields: impl IntoIterator<Item = (Pointer, FieldKind)>,
     ) -> Result<Self, Refusal> {
         let mut kinds: OrderedMap<Pointer, FieldKind> = OrderedMap::new();
+        let mut atomic = Vec::new();
         for (path, kind) in fields {
+            if kind == FieldKind::Atomic {
+                atomic.push(path);
+                continue;
+            }
             let is_root = path.path().is_empty();
             let is_id = path.path().strip_prefix(MARK) == Some(ID_FIELD);
             if is_root || is_id || kinds.insert(path.clone(), kind).is_some() {
@@ -143,12 +155,11 @@ impl Schema {
             kinds.keys().zip(kinds.keys().skip(1)).find(|(above, path)| is_within(path.path(), above.path()));
         match nested {
             Some((_, path)) => Err(Refusal::BadSchema(path.clone())),
-            None => Ok(Self { deletes, fields: kinds, atomic: OrderedSet::new() }),
+            None => Self { deletes, fields: kinds, atomic: OrderedSet::new() }.with_atomic(atomic),
         }
     }
 
-    /// Adds *atomic* fields. An object there is one value, as an array is: each write replaces it as a whole, and the last writer
-    /// wins. In these paths, the name `*` stands for every name.
+    /// Adds [atomic](FieldKind::Atomic) fields.
     ///
     /// # Errors
     /// If a path is the root or `_id`, if it is at, above or below another field of the schema, or if there are more than 256.
@@ -172,7 +183,7 @@ impl Schema {
         Ok(self)
     }
 
-    /// The [atomic](Self::with_atomic) fields.
+    /// The [atomic](FieldKind::Atomic) fields.
     pub fn atomic_fields(&self) -> impl Iterator<Item = &Pointer> {
         self.atomic.iter()
     }
@@ -200,12 +211,13 @@ impl Schema {
         self.deletes
     }
 
-    /// The fields with another rule than last writer wins.
+    /// All fields that have a kind, the atomic ones last.
     pub fn fields(&self) -> impl Iterator<Item = (&Pointer, FieldKind)> {
-        self.fields.iter().map(|(path, kind)| (path, *kind))
+        let atomic = self.atomic.iter().map(|path| (path, FieldKind::Atomic));
+        self.fields.iter().map(|(path, kind)| (path, *kind)).chain(atomic)
     }
 
-    /// The kind of the field at a path in the form of registers.
+    /// The kind of the field at a path in the form of registers, unless it is atomic.
     pub(super) fn kind(&self, path: &str) -> Option<FieldKind> {
         if self.fields.is_empty() { None } else { self.fields.get(path).copied() }
     }
@@ -219,55 +231,9 @@ impl TryFrom<(Deletes, Vec<(Pointer, FieldKind)>)> for Schema {
     }
 }
 
-/// Leaves out the atomic fields, which have no [`FieldKind`].
 impl From<Schema> for (Deletes, Vec<(Pointer, FieldKind)>) {
     fn from(schema: Schema) -> Self {
-        (schema.deletes, schema.fields.into_iter().collect())
-    }
-}
-
-/// A schema in records and messages.
-#[derive(Deserialize, Serialize)]
-#[serde(transparent)]
-struct StoredSchema((Deletes, Vec<(Pointer, StoredKind)>));
-
-/// The successor of the frozen [`FieldKind`], whose variants keep their bytes.
-#[derive(Deserialize, Serialize)]
-enum StoredKind {
-    MultiValue,
-    Counter,
-    Set,
-    /// Since version 4 of the protocol.
-    Atomic,
-}
-
-impl TryFrom<StoredSchema> for Schema {
-    type Error = Refusal;
-
-    fn try_from(StoredSchema((deletes, stored)): StoredSchema) -> Result<Self, Refusal> {
-        let mut fields = Vec::new();
-        let mut atomic = Vec::new();
-        for (path, kind) in stored {
-            match kind {
-                StoredKind::MultiValue => fields.push((path, FieldKind::MultiValue)),
-                StoredKind::Counter => fields.push((path, FieldKind::Counter)),
-                StoredKind::Set => fields.push((path, FieldKind::Set)),
-                StoredKind::Atomic => atomic.push(path),
-            }
-        }
-        Self::new(deletes, fields)?.with_atomic(atomic)
-    }
-}
-
-impl From<Schema> for StoredSchema {
-    fn from(schema: Schema) -> Self {
-        let fields = schema.fields.into_iter().map(|(path, kind)| match kind {
-            FieldKind::MultiValue => (path, StoredKind::MultiValue),
-            FieldKind::Counter => (path, StoredKind::Counter),
-            FieldKind::Set => (path, StoredKind::Set),
-        });
-        let atomic = schema.atomic.into_iter().map(|path| (path, StoredKind::Atomic));
-        Self((schema.deletes, fields.chain(atomic).collect()))
+        (schema.deletes, schema.fields().map(|(path, kind)| (path.clone(), kind)).collect())
     }
 }
 

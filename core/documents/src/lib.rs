@@ -86,18 +86,11 @@ pub use store::{Change, Receipt, Record, Store};
 pub use vector::VersionVector;
 pub use writer::Writer;
 
-/// For the other crates of this workspace only.
+// For `seedbed-core-crdt`, which has the same workload and metrics, and for the REST API.
 #[doc(hidden)]
-pub mod __private {
-    pub use crate::experiment::metrics::{
-        LEFT_FROM_WARM_UP, RESIDUE, SPREAD, STALENESS, STATE_BYTES, VISIBILITY,
-    };
-    pub use crate::experiment::workload::field::FieldChange;
-    pub use crate::experiment::workload::for_crdts::{FieldCommand, FieldWorkload};
-    pub use crate::replica::anti_entropy::review::REFUSED_BY_MEMBERS;
-
-    /// Limits the deletions that a replica remembers, before its start, so that a test need not make thousands.
-    pub fn limit_deletions(replica: &mut crate::replica::Replica, deletions: u32) {
-        replica.store = crate::Store::new(replica.me, crate::Limits { deletions, ..*replica.store.limits() });
-    }
-}
+pub use self::{
+    experiment::metrics::{LEFT_FROM_WARM_UP, RESIDUE, SPREAD, STALENESS, STATE_BYTES, VISIBILITY},
+    experiment::workload::field::FieldChange,
+    experiment::workload::for_crdts::{FieldCommand, FieldWorkload},
+    replica::anti_entropy::review::REFUSED_BY_MEMBERS,
+};

@@ -108,7 +108,7 @@ mod tests {
             let list: Vec<NodeId> = (0..nodes).map(NodeId).filter(|node| *node != except).collect();
             for set in [NodeSet::all_others(nodes, except), list.iter().rev().copied().collect()] {
                 assert_eq!(set.as_slice(), list);
-                assert_eq!(postcard::to_allocvec(&set).unwrap(), postcard::to_allocvec(&list).unwrap());
+                assert_eq!(postcard::to_vec(&set).unwrap(), postcard::to_vec(&list).unwrap());
                 for node in (0..8).map(NodeId) {
                     assert_eq!(set.contains(node), list.contains(&node));
                     assert_eq!(set.rank_of(node), list.iter().filter(|other| **other < node).count());

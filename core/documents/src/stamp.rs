@@ -111,7 +111,7 @@ impl Clock {
 
     /// The latest time that [`see`](Self::see) accepts.
     #[must_use]
-    pub const fn latest_allowed(wall: Time, allowed_ms: u64) -> u64 {
+    pub(crate) const fn latest_allowed(wall: Time, allowed_ms: u64) -> u64 {
         let millis = (wall.0 / 1_000_000).saturating_add(allowed_ms);
         millis.saturating_mul(1 << COUNTER_BITS) | ((1 << COUNTER_BITS) - 1)
     }
@@ -160,7 +160,7 @@ mod tests {
         assert_eq!(serde_json::from_str::<Stamp>(&text).unwrap(), stamp);
         let old = Stamp { time: 7, writer: Writer::first(NodeId(3)) };
         assert_eq!(serde_json::from_str::<Stamp>(r#"{"time":7,"node":3}"#).unwrap(), old);
-        let bytes = postcard::to_allocvec(&stamp).unwrap();
+        let bytes = postcard::to_vec(&stamp).unwrap();
         assert_eq!(postcard::from_bytes::<Stamp>(&bytes), Ok(stamp));
     }
 

@@ -1,10 +1,10 @@
 //! Replicas as a subject of experiments.
 
-use seedbed_contract::__private::Readers;
-use seedbed_contract::__private::RequestKind;
 use seedbed_contract::policy::{Decision, EndHooks, Key, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
+use seedbed_contract::request_kind::RequestKind;
 use seedbed_contract::settings::{Problem, Span};
+use seedbed_contract::unused_key::Readers;
 use seedbed_contract::{
     Answer, Check, Declarations, Dice, FaultKind, Gauge, Metric, NodeId, Place, Protocol, Subject, Time,
     Turn, UnusedKey, View, WorkloadKeys,
@@ -12,7 +12,6 @@ use seedbed_contract::{
 
 use crate::Refusal;
 use crate::experiment::raw::ReplicaTables;
-use crate::experiment::workload::field::Field;
 use crate::experiment::workload::forge::ENOUGH;
 use crate::experiment::workload::preload::mix_in_seed;
 use crate::experiment::workload::{self, Workload};
@@ -260,7 +259,7 @@ impl Subject for Replica {
     }
 
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
-        workload::command(load, Field::Register, None, turn, dice)
+        workload::command(load, None, turn, dice)
     }
 
     fn workload_keys() -> Option<WorkloadKeys<Self>> {

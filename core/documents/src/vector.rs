@@ -21,7 +21,7 @@ pub struct VersionVector<const LIVES: usize = LIVES_LISTED>(Entries);
 pub(super) type ExactVector = VersionVector<{ usize::MAX }>;
 
 /// Most documents have one or two writers.
-type Entries = SmallVec<[(Writer, u64); 2]>;
+type Entries = SmallVec<(Writer, u64), 2>;
 
 /// The number of lives of one replica that a vector in a message or document lists.
 pub(super) const LIVES_LISTED: usize = 16;
@@ -128,7 +128,7 @@ impl<const LIVES: usize> VersionVector<LIVES> {
     pub fn join(&mut self, other: &Self) {
         if !self.includes(other) {
             let mut entries = std::mem::take(&mut self.0);
-            entries.extend_from_slice(&other.0);
+            entries.extend(&other.0);
             *self = Self::of(entries);
         }
     }
@@ -185,7 +185,7 @@ fn listed(entries: Entries, most: usize) -> Entries {
         let unlisted = Writer::unlisted(lives[0].0.node());
         let mut covered = lives.last().filter(|(writer, _)| *writer == unlisted).map_or(0, |last| last.1);
         let times = lives.iter().filter(|(writer, time)| *writer != unlisted && *time > covered);
-        let mut times: SmallVec<[u64; LIVES_LISTED + 1]> = times.map(|(_, time)| *time).collect();
+        let mut times: SmallVec<u64, { LIVES_LISTED + 1 }> = times.map(|(_, time)| *time).collect();
         if times.len() > most {
             times.sort_unstable_by(|one, other| other.cmp(one));
             covered = times[most];
@@ -201,7 +201,7 @@ fn listed(entries: Entries, most: usize) -> Entries {
 /// A `SmallVec` would clone its entries one by one.
 impl<const LIVES: usize> Clone for VersionVector<LIVES> {
     fn clone(&self) -> Self {
-        Self(Entries::from_slice(&self.0))
+        Self(Entries::from(&self.0[..]))
     }
 }
 
@@ -217,7 +217,7 @@ impl<const LIVES: usize> TryFrom<Vec<(Writer, u64)>> for VersionVector<LIVES> {
         let entries = Entries::from(entries);
         if ascends
             && entries.iter().all(|entry| entry.1 > 0)
-            && listed(Entries::from_slice(&entries), LIVES) == entries
+            && listed(Entries::from(&entries[..]), LIVES) == entries
         {
             Ok(Self(entries))
         } else {
@@ -246,7 +246,7 @@ mod tests {
 
     fn read(entries: &[(u32, u64)]) -> Option<VersionVector> {
         let entries: Vec<(NodeId, u64)> = entries.iter().map(|&(node, time)| (NodeId(node), time)).collect();
-        postcard::from_bytes(&postcard::to_allocvec(&entries).unwrap()).ok()
+        postcard::from_bytes(&postcard::to_vec(&entries).unwrap()).ok()
     }
 
     #[test]
@@ -296,7 +296,7 @@ mod tests {
         assert!(!many.covers(life(3, 1_010, 999)) && !many.covers(life(4, 6, 1)));
         assert!(many.covers(life(3, 1_010, 100)) && !many.lists(life(3, 1_010, 100)));
         assert_eq!(many.latest(), life(3, 999 * 7_919 % 1_009, 999));
-        let bytes = postcard::to_allocvec(&many).unwrap();
+        let bytes = postcard::to_vec(&many).unwrap();
         assert_eq!(postcard::from_bytes::<VersionVector>(&bytes).unwrap(), many);
     }
 

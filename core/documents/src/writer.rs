@@ -68,7 +68,7 @@ impl Writer {
 
     /// Decodes a writer; `None` if there is none with this number.
     #[must_use]
-    pub fn from_number(number: u64) -> Option<Self> {
+    pub(crate) fn from_number(number: u64) -> Option<Self> {
         let life = u32::try_from(number >> NODE_BITS).ok().filter(|life| *life <= UNLISTED)?;
         Some(Self { node: NodeId(number as u32), life })
     }
@@ -132,13 +132,13 @@ mod tests {
             Writer::unlisted(NodeId(0)),
         ] {
             assert_eq!(Writer::from_number(writer.number()), Some(writer));
-            let bytes = postcard::to_allocvec(&writer).unwrap();
+            let bytes = postcard::to_vec(&writer).unwrap();
             assert_eq!(postcard::from_bytes::<Writer>(&bytes), Ok(writer));
             let text = serde_json::to_string(&writer).unwrap();
             assert_eq!(serde_json::from_str::<Writer>(&text).unwrap(), writer, "{text}");
         }
         assert_eq!(Writer::from_number(1 << 56), None);
-        let old = postcard::to_allocvec(&NodeId(77_000_000)).unwrap();
+        let old = postcard::to_vec(&NodeId(77_000_000)).unwrap();
         assert_eq!(postcard::from_bytes::<Writer>(&old), Ok(Writer::first(NodeId(77_000_000))));
     }
 }

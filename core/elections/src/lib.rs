@@ -57,7 +57,8 @@ pub mod swim;
 pub(crate) mod testing;
 mod voters;
 
-use seedbed_contract::__private::{Belief, election_metrics};
+use seedbed_contract::leadership::census::Belief;
+use seedbed_contract::leadership::election_metrics;
 use seedbed_contract::settings;
 use seedbed_contract::{Answer, Duration, Metric, NodeId, Protocol, Time, UnusedKey};
 use seedbed_contract::{Directions, choice};
@@ -65,14 +66,6 @@ use serde::{Deserialize, Serialize};
 
 pub use probe::{CONDITIONS, ElectionProbe, METRICS, PROMISES, TERM_METRICS, TERM_PROMISES};
 pub use voters::Voters;
-
-/// For the other crates of this workspace only.
-#[doc(hidden)]
-pub mod __private {
-    pub use crate::raft::distance::round_trip_allowance;
-    pub use crate::raft::embedded::log_end;
-    pub use crate::raft::queueing::{excuse_heartbeat, hear_member, misses_heartbeat};
-}
 
 /// An event of an election that a node reports to observers.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]

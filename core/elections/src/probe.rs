@@ -8,10 +8,11 @@
 use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 
-use seedbed_contract::__private::{
-    CachedCondition, Census, Claimant, ELECTION_CONDITIONS, Leadership, Scan, Successors, Summary, Terms,
-    has_degraded_link, is_linked,
-};
+use seedbed_contract::cached_condition::{CachedCondition, Scan, Summary};
+use seedbed_contract::leadership::census::{Census, Claimant};
+use seedbed_contract::leadership::conditions::{ELECTION_CONDITIONS, Successors};
+use seedbed_contract::leadership::terms::Terms;
+use seedbed_contract::leadership::{Leadership, has_degraded_link, is_linked};
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
     Check, Duration, Findings, Metric, NodeId, Observation, Probe, RunEvent, Time, View, all_follow_one_liar,
@@ -224,7 +225,7 @@ impl<P: Elector> Probe<P> for ElectionProbe<P> {
                 self.find_leader(view, findings);
             }
             Observation::End => self.finish(view, findings),
-            Observation::Sent { .. } | Observation::Command { .. } | Observation::Reply { .. } => {}
+            _ => {}
         }
     }
 

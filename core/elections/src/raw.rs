@@ -1,6 +1,6 @@
 //! The raw tables of all elections. Unlike the probe, the writer looks at a node after each of its steps.
 
-use seedbed_contract::__private::RolesTable;
+use seedbed_contract::leadership::roles_table::RolesTable;
 use seedbed_contract::raw::{RawTable, RawWriter, Rows};
 use seedbed_contract::{Observation, RunEvent, View};
 

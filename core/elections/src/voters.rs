@@ -111,7 +111,7 @@ impl Voters {
     /// the value of each voter, if it has one.
     pub fn reached<T: Copy + Ord>(&self, value: impl Fn(NodeId) -> Option<T>) -> Option<T> {
         let reached = |ids: &[NodeId]| {
-            let mut values: SmallVec<[T; 8]> = ids.iter().filter_map(|id| value(*id)).collect();
+            let mut values: SmallVec<T, 8> = ids.iter().filter_map(|id| value(*id)).collect();
             values.sort_unstable_by(|one, other| other.cmp(one));
             values.get(ids.len() / 2).copied()
         };
@@ -200,8 +200,8 @@ mod tests {
     fn where_all_vote_the_encoding_is_as_it_was() {
         let mut voters = Voters::first(2);
         voters.update(&members(5, &[0, 1]));
-        assert_eq!(postcard::to_allocvec(&voters), Ok(vec![1, 5, 2, 0, 1]));
+        assert_eq!(postcard::to_vec(&voters), Ok(vec![1, 5, 2, 0, 1]));
         voters.update(&Members { others: [NodeId(4)].into(), ..members(6, &[0, 1]) });
-        assert_eq!(postcard::to_allocvec(&voters), Ok(vec![1, 6, 2, 0, 1, 1, 4]));
+        assert_eq!(postcard::to_vec(&voters), Ok(vec![1, 6, 2, 0, 1, 1, 4]));
     }
 }

@@ -1,4 +1,6 @@
-//! The ticks of a node and the delays of its hedged reads. [`Timer`] is frozen, so they share one timer.
+//! The ticks of a node and the delays of its hedged reads.
+//!
+//! They share [`Timer::Heartbeat`], because recordings and digests hold each timer that a step sets: a second one would change them.
 
 use std::collections::VecDeque;
 

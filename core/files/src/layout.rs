@@ -23,7 +23,7 @@ const FILLED: u64 = 8;
 /// A node gives chunks away while it has used more tenths than this. The gap keeps chunks from moving back and forth.
 const OVERFILLED: u64 = 9;
 
-pub(super) type Nodes = SmallVec<[NodeId; 4]>;
+pub(super) type Nodes = SmallVec<NodeId, 4>;
 
 settings! {
     /// Where a node is, and how much it should store.
@@ -176,7 +176,7 @@ impl Layout {
 
     /// The nodes that should hold a chunk by the built-in rule, among those that are `allowed`, the best first.
     pub(super) fn targets(&self, chunk: &Location, allowed: &dyn Fn(NodeId) -> bool) -> Nodes {
-        let mut candidates: SmallVec<[Candidate<'_>; 8]> = SmallVec::new();
+        let mut candidates: SmallVec<Candidate<'_>, 8> = SmallVec::new();
         for (&node, known) in
             self.nodes.iter().filter(|(node, known)| allowed(**node) && known.can_hold(**node, chunk))
         {

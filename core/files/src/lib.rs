@@ -87,6 +87,7 @@ pub use catalogue::{
     ObjectEntry, ObjectError, ObjectQuery, PlacedSegment, SEGMENTS_MAX, Segment,
 };
 pub use experiment::probe::FilesProbe;
+pub use experiment::workload::corpus::Edits;
 pub use health::{Health, NodeHealth, Progress, Room};
 pub use layout::{Assignment, Holdings, Layout, NodeState, StorageNode, WEIGHT_MAX, ZONE_MAX};
 pub use messages::{Command, Job, JobOutcome, Message, Notice, Record, Reply, Timer};
@@ -94,20 +95,15 @@ pub use node::Files;
 pub use parameters::{Config, Flaw, Load, Parameters};
 use seedbed_contract::rendezvous::distance;
 
-/// For the other crates of Seedbed. It may change in any release.
+// For the gateways of deployed nodes, for backups, and for the published store that shares the metrics.
 #[doc(hidden)]
-pub mod __private {
-    pub use crate::catalogue::{parts_of, relocated_parts_of, unique_bytes};
-    pub use crate::chunking::{
+pub use self::{
+    chunking::{
         Chunking, ChunkingError, Cutter, Descriptor, KeyedChunk, PartFormat, Position, Sealer, SingleChunk,
-        chunking,
-    };
-    pub use crate::experiment::tally::{
-        DOWNLOAD_FAILED, DOWNLOADS, Tally, Transfer, TransferEnd, UPLOAD_FAILED, UPLOADS,
-    };
-    pub use crate::gateway::admission::{admits_download, admits_upload};
-    pub use crate::gateway::window::{Slot, Window};
-}
+    },
+    experiment::tally::{DOWNLOAD_FAILED, DOWNLOADS, Tally, Transfer, TransferEnd, UPLOAD_FAILED, UPLOADS},
+    gateway::window::{Slot, Window},
+};
 
 /// The name of the protocol.
 pub const NAME: &str = "files";

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use seedbed_contract::users::Grant;
-use seedbed_contract::{Blob, BlobId, Lane, NodeId, Wire};
+use seedbed_contract::{Blob, BlobId, Lane, NodeId, Wire, variant};
 use seedbed_core_log::{self as replication, GroupStatus, Outcome};
 use serde::{Deserialize, Serialize};
 
@@ -87,13 +87,13 @@ impl Wire for Message {
         }
     }
 
-    fn true_kinds() -> &'static [&'static str] {
-        wire::KINDS
+    fn kinds() -> Vec<&'static str> {
+        [variant::names::<Self>(), wire::KINDS].concat()
     }
 
     #[inline]
-    fn true_kind(&self, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
-        wire::true_kind(self, from, blob)
+    fn kind(&self, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
+        wire::kind(self, from, blob).or_else(|| variant::name_of(self))
     }
 }
 
@@ -114,7 +114,7 @@ fn overtakes_chunks(message: &replication::Message<Arc<Entry>, Query, Answer>) -
 pub enum Timer {
     /// Those of the log.
     Log(replication::Timer),
-    /// All periodic work.
+    /// All periodic work, and the delays of hedged reads.
     Heartbeat,
 }
 

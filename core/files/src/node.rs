@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    Blob, BlobId, CommandId, Context, Duration, Embeds, Input, InputOf, Machine, Never, NodeId, Occasion,
-    Protocol, Tag, Time,
+    Blob, BlobId, CommandId, Context, Duration, Input, InputOf, Machine, NodeId, Occasion, Protocol, Tag,
+    Time,
 };
 use seedbed_core_log::{
     self as replication, Embedded, EmbedsLog, Group, MessageOf, Origin, Refusal, Stepped,
@@ -141,31 +141,6 @@ impl EmbedsLog for Files {
 
     fn log_notice(notice: &Notice) -> Option<&replication::Notice> {
         if let Notice::Log(notice) = notice { Some(notice) } else { None }
-    }
-}
-
-/// Embeds the catalogue's log for programs that call `Context::embed` with this protocol. The node itself uses [`EmbedsLog`].
-impl Embeds<Group<Catalogue>> for Files {
-    type Slot = ();
-
-    fn message((): (), message: MessageOf<Catalogue>) -> Message {
-        Self::wrap_message(message)
-    }
-
-    fn timer((): (), timer: replication::Timer) -> Timer {
-        Self::wrap_timer(timer)
-    }
-
-    fn record((): (), record: <Group<Catalogue> as Protocol>::Record) -> Self::Record {
-        Self::wrap_record(record)
-    }
-
-    fn job((): (), job: Never) -> Self::Job {
-        match job {}
-    }
-
-    fn tag((): (), tag: Tag) -> Tag {
-        Tag(Self::LAST_TAG.0 + tag.0)
     }
 }
 

@@ -3,11 +3,11 @@
 use std::fmt;
 use std::sync::Arc;
 
-use seedbed_contract::__private::Readers;
 use seedbed_contract::choice;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Bytes, Probability, Rate};
+use seedbed_contract::unused_key::Readers;
 use seedbed_contract::{Blob, Duration, NodeId};
 use seedbed_core_log as replication;
 
@@ -15,7 +15,7 @@ use super::chunking::Chunking;
 use super::code::Code;
 use super::{Assignment, FILE_MAX, Rules};
 use crate::experiment::workload::FileSets;
-use crate::experiment::workload::corpus::{Corpus, Generated};
+use crate::experiment::workload::corpus::{Corpus, Edits, Generated};
 
 const TIMES: std::ops::RangeInclusive<Duration> =
     Duration::from_millis(1)..=Duration::from_secs(3_650 * 86_400);
@@ -66,40 +66,10 @@ settings! {
         pub log: replication::Parameters = replication::Parameters::default();
         /// A deliberate bug, to test that checks find it.
         pub flaw: Flaw = Flaw::None;
-    }
-    later_keys = LaterKeys;
-}
-
-settings! {
-    /// The keys that the frozen [`Parameters`] cannot take as fields.
-    struct LaterKeys {
         /// Time after which a gateway also asks a second holder for a chunk. Default: never.
-        hedge_after: Option<Duration> = None, in Duration::from_nanos(1)..=Duration::from_secs(120);
+        pub hedge_after: Option<Duration> = None, in Duration::from_nanos(1)..=Duration::from_secs(120);
         /// Number of missing copies or shards at which the repair of a chunk begins. Default: 1, the only value for deployed nodes.
-        repair_threshold: Option<u8> = None, in 1..=64;
-    }
-}
-
-/// `window` fits into this many bits. Those above have `hedge_after`, in nanoseconds.
-const WINDOW_BITS: u32 = 27;
-/// Likewise for `catalogue_max` and `repair_threshold`.
-const CATALOGUE_BITS: u32 = 56;
-
-impl LaterKeys {
-    fn join(self, mut parameters: Parameters) -> Parameters {
-        parameters.window.0 |= self.hedge_after.map_or(0, Duration::as_nanos) << WINDOW_BITS;
-        parameters.catalogue_max.0 |= u64::from(self.repair_threshold.unwrap_or(1) - 1) << CATALOGUE_BITS;
-        parameters
-    }
-
-    fn split(parameters: &Parameters) -> (Self, Parameters) {
-        let repair_threshold = Some(parameters.repair_threshold()).filter(|threshold| *threshold > 1);
-        let (window, catalogue_max) =
-            (Bytes(parameters.window_bytes()), Bytes(parameters.catalogue_bytes_max()));
-        (
-            Self { hedge_after: parameters.hedge_after(), repair_threshold },
-            Parameters { window, catalogue_max, ..parameters.clone() },
-        )
+        pub repair_threshold: Option<u8> = None, in 1..=64;
     }
 }
 
@@ -149,6 +119,15 @@ settings! {
         pub nodes: Vec<u32> = vec![0], in 1..=1024;
         /// Instead of all that, clients share files for this many views, and ask for three times as many, with retries.
         pub views: Option<u32> = None, in 1..=super::VIEWS_MAX;
+        /// Instead of `files` and `sizes`: your own files or folders, the oldest version first. Clients upload each file of each
+        /// version once, as `versions/1/NAME` and so on. Then they stop, unless a share of other commands is set.
+        pub versions: Vec<String> = Vec::new(), in 0..=10_000;
+        /// The same with generated versions of one file.
+        pub edits: Option<Edits> = None;
+        /// If true, all files are stored before the clients start. That takes no bandwidth, and counts as no request.
+        pub stored: bool = false;
+        /// The exponent of Zipf's law, by which commands draw their files. With 0, all are equally popular.
+        pub zipf: f64 = 0.0, in 0.0..=10.0;
     }
     verify = Load::consistent;
 }
@@ -278,23 +257,18 @@ impl Config {
     pub(super) fn with_real_bytes(&self) -> Self {
         Self { has_real_bytes: true, ..self.clone() }
     }
+
+    /// None if a node has neither a chunker nor deduplication.
+    #[must_use]
+    #[doc(hidden)]
+    pub const fn chunking(&self) -> Option<&Chunking> {
+        self.chunking.as_ref()
+    }
 }
 
 impl Parameters {
-    pub(super) const fn window_bytes(&self) -> u64 {
-        self.window.0 & ((1 << WINDOW_BITS) - 1)
-    }
-
-    pub(super) fn hedge_after(&self) -> Option<Duration> {
-        Some(Duration::from_nanos(self.window.0 >> WINDOW_BITS)).filter(|delay| !delay.is_zero())
-    }
-
-    pub(super) const fn catalogue_bytes_max(&self) -> u64 {
-        self.catalogue_max.0 & ((1 << CATALOGUE_BITS) - 1)
-    }
-
-    pub(super) const fn repair_threshold(&self) -> u8 {
-        ((self.catalogue_max.0 >> CATALOGUE_BITS) as u8).saturating_add(1)
+    pub(super) fn repair_threshold(&self) -> u8 {
+        self.repair_threshold.unwrap_or(1)
     }
 
     fn log_among(&self, nodes: u32) -> Result<replication::Config<Self>, String> {

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::{Footprint, RequestKind};
+use seedbed_contract::footprint::Footprint;
 use seedbed_contract::history::{Action, Operation, Outcome, Value};
 use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
+use seedbed_contract::request_kind::RequestKind;
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::{
     self as contract, Check, Declarations, Dice, FaultKind, Gauge, Metric, NodeId, Store, Subject, Turn,
@@ -128,17 +129,17 @@ impl Subject for Files {
     fn declarations() -> Declarations<Self> {
         let mut declarations = Declarations::default()
             .with_directions(probe::directions())
-            .with_following(|node: &Self| replication::__private::followed_leader(&node.log));
+            .with_following(|node: &Self| node.log.followed_leader());
         declarations.fit_to_hardware = Some(zones::fit);
         declarations.may_excuse_history = true;
         declarations.verify_config = Config::check_threshold;
         declarations.savings = Some(|_| None);
         declarations.retries.with_key = |command, key| match command {
-            Command::Log(command) => Command::Log(replication::__private::with_key(command, key)),
+            Command::Log(command) => Command::Log(command.with_key(key)),
             other => other,
         };
         declarations.retries.key_of = |command| {
-            if let Command::Log(command) = command { replication::__private::key_of(command) } else { None }
+            if let Command::Log(command) = command { command.key() } else { None }
         };
         declarations.retries.is_definite_failure =
             |reply| matches!(reply, Reply::Refused(FileError::Log(refusal)) if refusal.is_certain());
@@ -147,7 +148,7 @@ impl Subject for Files {
         declarations.request_kinds = REQUEST_KINDS;
         declarations.footprint = |node, whole| {
             let needed = node.log.machine().needed_items();
-            Some(Footprint { needed, ..replication::__private::without_retained_entries(&node.log, whole) })
+            Some(Footprint { needed, ..node.log.without_retained_entries(whole) })
         };
         declarations.miss = |kind, reply| match reply {
             Reply::Refused(FileError::NoFile) if kind == "download" => Some("the file is absent"),
@@ -286,7 +287,7 @@ impl Subject for Files {
 
     fn may_repeat(command: &Command) -> bool {
         match command {
-            Command::Log(command) => replication::__private::may_repeat(command),
+            Command::Log(command) => command.may_repeat(),
             Command::Write(..) | Command::Upload(..) | Command::UploadInParts { .. } => false,
             Command::Read(_) | Command::Health | Command::Download(_) | Command::DownloadAs(..) => true,
         }

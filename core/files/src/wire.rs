@@ -1,5 +1,5 @@
-//! The messages that have no variant of their own. [`Message`] is frozen, so each travels as one that does no harm to a node of any
-//! release. Only this file knows these encodings.
+//! The messages that peers, recordings and digests know only in the form of another one. Only this file knows these forms. To tell
+//! them apart takes the sender or the blob, so a node decodes a [`Message`] when it arrives.
 //!
 //! | message | travels as |
 //! | :-- | :-- |
@@ -13,8 +13,8 @@
 use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::{Blob, BlobId, NodeId, Wire};
-use seedbed_core_log::__private::SIGNAL_KIND;
+use seedbed_contract::{Blob, BlobId, NodeId};
+use seedbed_core_log::{SIGNAL_KIND, signal_kind};
 
 use crate::gateway::transfers::Direction;
 use crate::layout::Nodes;
@@ -55,13 +55,14 @@ pub(crate) fn decode(message: &Message, from: NodeId, blob: Option<&Blob>) -> De
     }
 }
 
+/// The kind of a message, if its variant only carries it.
 #[inline]
-pub(crate) fn true_kind(message: &Message, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
+pub(crate) fn kind(message: &Message, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
     match (decode(message, from, blob), message) {
         (Decoded::StoreMarker | Decoded::FetchMarker(_), _) => Some(MARKER),
         (Decoded::MarkerPassed(..), _) => Some(MARKER_PASSED),
         (Decoded::Renewal(_), _) => Some(RENEWAL),
-        (Decoded::Ordinary, Message::Log(of_log)) => of_log.true_kind(from, blob),
+        (Decoded::Ordinary, Message::Log(_)) => signal_kind(blob),
         (Decoded::Ordinary, _) => None,
     }
 }

@@ -161,7 +161,7 @@ impl Machine for Directory {
             (0..pieces.len().max(1)).map(move |nth| (name, function, pieces.get(nth)))
         });
         let mut rest = all.skip(number as usize);
-        let bytes = postcard::to_allocvec(&rest.next()).unwrap_or_default().into();
+        let bytes = postcard::to_vec(&rest.next()).unwrap_or_default().into();
         Page { bytes, next: rest.next().map(|_| Bytes::copy_from_slice(&(number + 1).to_le_bytes())) }
     }
 

@@ -3,8 +3,8 @@
 #[cfg(test)]
 mod tests;
 
-use seedbed_contract::__private::MIN_PEER_RATE;
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::progress::MIN_PEER_RATE;
 use seedbed_contract::{Blob, CommandId, Duration, NodeId, Time};
 use seedbed_core_log::Command;
 use seedbed_core_log::mesh::HEARTBEAT;

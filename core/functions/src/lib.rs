@@ -28,7 +28,4 @@ pub const BYTES_MAX: usize = 15 << 20;
 /// The longest time limit of a function.
 pub const TIME_MAX: Duration = Duration::from_secs(50);
 
-/// The earlier name of [`FunctionNode`].
-pub type Services = FunctionNode;
-
 type Cx<'a> = seedbed_contract::Context<'a, FunctionNode>;

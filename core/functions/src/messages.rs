@@ -1,7 +1,7 @@
 //! What nodes that run functions exchange with each other, with clients and with their job runners.
 
 use bytes::Bytes;
-use seedbed_contract::{Blob, BlobId, Lane, NodeId, Wire};
+use seedbed_contract::{Blob, BlobId, Lane, NodeId, Wire, variant};
 use seedbed_core_log::mesh::Packet;
 use seedbed_core_log::{self as replication, Outcome, Refusal};
 use serde::{Deserialize, Serialize};
@@ -32,12 +32,13 @@ impl Wire for Message {
         }
     }
 
-    fn true_kinds() -> &'static [&'static str] {
-        &[seedbed_core_log::__private::SIGNAL_KIND]
+    fn kinds() -> Vec<&'static str> {
+        [variant::names::<Self>(), &[seedbed_core_log::SIGNAL_KIND]].concat()
     }
 
-    fn true_kind(&self, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
-        if let Self::Log(message) = self { message.true_kind(from, blob) } else { None }
+    fn kind(&self, _: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
+        let of_signal = if let Self::Log(_) = self { seedbed_core_log::signal_kind(blob) } else { None };
+        of_signal.or_else(|| variant::name_of(self))
     }
 }
 

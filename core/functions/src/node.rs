@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::{Blob, CommandId, Embeds, Input, InputOf, Never, NodeId, Occasion, Protocol, Tag};
+use seedbed_contract::{Blob, CommandId, Input, InputOf, NodeId, Occasion, Protocol};
 use seedbed_core_log::mesh::{Arrival, HEARTBEAT, Mesh};
 use seedbed_core_log::{self as replication, Embedded, EmbedsLog, Group, MessageOf, Outcome, Stepped};
 use serde::Serialize;
@@ -67,31 +67,6 @@ impl EmbedsLog for FunctionNode {
 
     fn log_notice(notice: &Notice) -> Option<&replication::Notice> {
         if let Notice::Log(notice) = notice { Some(notice) } else { None }
-    }
-}
-
-/// For programs that call `Context::embed` with this protocol. The node itself uses [`EmbedsLog`].
-impl Embeds<Group<Directory>> for FunctionNode {
-    type Slot = ();
-
-    fn message((): (), message: MessageOf<Directory>) -> Message {
-        Self::wrap_message(message)
-    }
-
-    fn timer((): (), timer: replication::Timer) -> Timer {
-        Self::wrap_timer(timer)
-    }
-
-    fn record((): (), record: <Group<Directory> as Protocol>::Record) -> Self::Record {
-        Self::wrap_record(record)
-    }
-
-    fn job((): (), job: Never) -> Self::Job {
-        match job {}
-    }
-
-    fn tag((): (), tag: Tag) -> Tag {
-        Tag(Self::LAST_TAG.0 + tag.0)
     }
 }
 

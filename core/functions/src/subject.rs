@@ -50,7 +50,7 @@ impl Subject for FunctionNode {
         let directions = Directions::new().lower(&["repeated"]).neither(&["server_completed"]);
         let mut declarations = Declarations::default()
             .with_directions(directions)
-            .with_following(|node: &Self| replication::__private::followed_leader(&node.log));
+            .with_following(|node: &Self| node.log.followed_leader());
         declarations.retries.is_definite_failure = |reply| match reply {
             Reply::Refused(CallError::Log(refusal)) => refusal.is_certain(),
             other => matches!(other, Reply::Refused(CallError::Unknown | CallError::Busy)),
@@ -121,7 +121,7 @@ impl Subject for FunctionNode {
     /// The gateway itself repeats the calls of a repeatable function.
     fn may_repeat(command: &Command) -> bool {
         match command {
-            Command::Log(command) => replication::__private::may_repeat(command),
+            Command::Log(command) => command.may_repeat(),
             Command::Call(..) => false,
             Command::Status => true,
         }

@@ -6,7 +6,7 @@
 use std::hash::Hash;
 use std::sync::Arc;
 
-use seedbed_contract::__private::Base;
+use seedbed_contract::declarations::Base;
 use seedbed_contract::history::{Action, Operation, Outcome};
 use seedbed_contract::ready::{
     Claim, LINEARIZABLE, ONE_LEADER_PER_TERM, PROGRESS, SAME_ENTRIES, STORED_BY_MAJORITY, fingerprint,

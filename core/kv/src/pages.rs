@@ -73,8 +73,8 @@ pub(super) fn page(store: &Store, place: &[u8]) -> Page {
             (Part::Changes(changes), next.map(|(version, nth)| Place::Changes(version, nth)))
         }
     };
-    let encode = |part: &Part| postcard::to_allocvec(part).unwrap_or_default().into();
-    let next = next.and_then(|place| postcard::to_allocvec(&place).ok()).map(Bytes::from);
+    let encode = |part: &Part| postcard::to_vec(part).unwrap_or_default().into();
+    let next = next.and_then(|place| postcard::to_vec(&place).ok()).map(Bytes::from);
     Page { bytes: encode(&part), next }
 }
 

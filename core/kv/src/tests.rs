@@ -160,6 +160,6 @@ fn a_store_is_what_its_pages_say() {
         }
     }
     assert!(pages > 5);
-    let encoded = |store: &Store| postcard::to_allocvec(store).unwrap();
+    let encoded = |store: &Store| postcard::to_vec(store).unwrap();
     assert_eq!(encoded(&copy), encoded(&bench.store));
 }

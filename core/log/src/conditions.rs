@@ -1,6 +1,6 @@
 //! Judges the conditions `has-leader` and `caught-up`.
 
-use seedbed_contract::__private::{CachedCondition, Scan, Summary};
+use seedbed_contract::cached_condition::{CachedCondition, Scan, Summary};
 use seedbed_contract::{Machine, NodeId, View, all_follow_one_liar, unknown_condition};
 
 use super::group::Group;

@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use seedbed_contract::__private::Footprint;
+use seedbed_contract::footprint::Footprint;
 use seedbed_contract::refusal::Refusal;
 use seedbed_contract::{Duration, Input, Machine, Protocol, Tag, Time};
 use seedbed_core_elections::raft::{self, Position, Raft};
@@ -33,21 +33,6 @@ const TRAILING_LOG_BYTES: usize = 1 << 20;
 const LOG_BYTES_MAX: usize = 64 << 20;
 /// The maximum ratio of a generation's bytes on disk, with headers and notes, to the bytes of its entries and pages.
 const DISK_OVERHEAD_FACTOR: usize = 4;
-
-/// Subtracts from a node's footprint the entries and idempotency keys that its replica is meant to retain.
-#[must_use]
-pub fn without_retained_entries<M: Machine>(group: &Group<M>, whole: Footprint) -> Footprint {
-    let limit = group.checkpoint_threshold();
-    let in_memory = group.log.bytes_after(group.log.base().index).min(limit + TRAILING_LOG_BYTES);
-    let on_disk = DISK_OVERHEAD_FACTOR * (limit + group.disk.checkpoint.bytes);
-    Footprint {
-        state_bytes: whole
-            .state_bytes
-            .saturating_sub((in_memory + group.state.sessions.idempotency_key_bytes()) as u64),
-        log_bytes: whole.log_bytes.saturating_sub(on_disk as u64),
-        ..whole
-    }
-}
 
 /// A node's bookkeeping of its writes to disk: entries, term and vote, and checkpoints.
 #[derive(Clone, Debug, Serialize)]
@@ -532,6 +517,22 @@ impl<M: Machine> Group<M> {
         for number in self.requests.pending_numbers() {
             let refusal = if self.requests.may_take_effect(number) { Refusal::Unknown } else { refusal };
             self.reply_to_client(number, Outcome::Refused(refusal), cx);
+        }
+    }
+
+    /// Subtracts from a node's footprint the entries and idempotency keys that its replica is meant to retain.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn without_retained_entries(&self, whole: Footprint) -> Footprint {
+        let limit = self.checkpoint_threshold();
+        let in_memory = self.log.bytes_after(self.log.base().index).min(limit + TRAILING_LOG_BYTES);
+        let on_disk = DISK_OVERHEAD_FACTOR * (limit + self.disk.checkpoint.bytes);
+        Footprint {
+            state_bytes: whole
+                .state_bytes
+                .saturating_sub((in_memory + self.state.sessions.idempotency_key_bytes()) as u64),
+            log_bytes: whole.log_bytes.saturating_sub(on_disk as u64),
+            ..whole
         }
     }
 }

@@ -41,11 +41,6 @@ impl<M: Machine> Group<M> {
         self.step(Input::Start { log: records }, cx);
     }
 
-    /// Another name for [`bootstrap`](Self::bootstrap).
-    pub fn found(&mut self, machine: M, now: Time, cx: &mut Cx<'_, M>) {
-        self.bootstrap(machine, now, cx);
-    }
-
     /// Begins to add or remove one voter to get closer to `voters`, if this node leads and no other change is under way.
     pub fn aim_for(&mut self, voters: &[NodeId], cx: &mut Cx<'_, M>) {
         let members = self.members();

@@ -177,17 +177,19 @@ impl<M: Machine, W> Embedded<M, W> {
     pub const fn group(&self) -> &Group<M> {
         &self.group
     }
-}
 
-/// Lets the replicas compare checkpoints only of states that pass `is_compared`: those that no released version has made differ.
-pub fn compare_checkpoints_only_if<M: Machine, W>(log: &mut Embedded<M, W>, is_compared: fn(&M) -> bool) {
-    log.group.is_compared = is_compared;
-}
+    /// Lets the replicas compare checkpoints only of states that pass `is_compared`: those that no released version has made differ.
+    #[doc(hidden)]
+    pub fn compare_checkpoints_only_if(&mut self, is_compared: fn(&M) -> bool) {
+        self.group.is_compared = is_compared;
+    }
 
-/// The highest index that an answer has named since the node's start. The node may not have applied it yet.
-#[must_use]
-pub const fn last_answered_index<M: Machine, W>(log: &Embedded<M, W>) -> u64 {
-    log.answered
+    /// The highest index that an answer has named since the node's start. The node may not have applied it yet.
+    #[must_use]
+    #[doc(hidden)]
+    pub const fn last_answered_index(&self) -> u64 {
+        self.answered
+    }
 }
 
 impl<M: Machine, W> Deref for Embedded<M, W> {

@@ -104,7 +104,7 @@ impl<E> Entry<E> {
 
 impl<E: Serialize> Entry<E> {
     pub(super) fn encoded_len(&self) -> usize {
-        postcard::experimental::serialized_size(self).unwrap_or(usize::MAX)
+        postcard::serialized_size(self).unwrap_or(usize::MAX)
     }
 }
 

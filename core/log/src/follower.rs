@@ -53,12 +53,6 @@ pub(super) struct IncomingSnapshot<M: Machine> {
     received: u64,
 }
 
-/// The bytes that a replica has received of a snapshot that it has not installed yet. Its commit index stands still meanwhile.
-#[must_use]
-pub fn received_snapshot_bytes<M: Machine>(group: &Group<M>) -> u64 {
-    group.installing.as_ref().map_or(0, |installing| installing.received)
-}
-
 impl<M: Machine> Group<M> {
     /// Handles `AppendEntries` (paper, figure 2).
     pub(super) fn on_append(
@@ -311,5 +305,12 @@ impl<M: Machine> Group<M> {
         self.acknowledge_entries(leader, at.index, cx);
         self.answer_local_reads(false, cx);
         self.advance_recovery(cx);
+    }
+
+    /// The bytes that a replica has received of a snapshot that it has not installed yet. Its commit index stands still meanwhile.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn received_snapshot_bytes(&self) -> u64 {
+        self.installing.as_ref().map_or(0, |installing| installing.received)
     }
 }

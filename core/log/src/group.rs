@@ -9,7 +9,6 @@ use seedbed_contract::{
     Tag, Time,
 };
 use seedbed_core_elections as election;
-use seedbed_core_elections::__private::{excuse_heartbeat, hear_member, misses_heartbeat};
 use seedbed_core_elections::Elector;
 use seedbed_core_elections::raft::{self, Position, Raft};
 use serde::Serialize;
@@ -246,33 +245,6 @@ impl<M: Machine> Protocol for Group<M> {
     }
 }
 
-/// Whether a replica has, or has had, any entry.
-#[must_use]
-pub fn has_entries<M: Machine>(group: &Group<M>) -> bool {
-    group.log.last().index > 0
-}
-
-/// Whether the log has entries that the machine has not applied yet.
-#[must_use]
-pub fn has_unapplied_entries<M: Machine>(group: &Group<M>) -> bool {
-    group.log.last().index > group.state.at.index
-}
-
-/// The index of the last committed entry in the log. After a loss of writes, [`Group::committed`] is higher.
-#[must_use]
-pub const fn commit_index<M: Machine>(group: &Group<M>) -> u64 {
-    group.commit_index
-}
-
-/// The leader and term that a voter follows, for the metrics of elections. During a change of members, the new voters count.
-#[must_use]
-pub fn followed_leader<M: Machine>(group: &Group<M>) -> Option<Following> {
-    let voters = &group.members().voters;
-    let mut following = Following::new(group.leader().filter(|_| group.halted.is_none()), group.term());
-    following.voters = Some(voters.len() as u32);
-    (group.leads() || voters.contains(&group.me)).then_some(following)
-}
-
 /// The roles of a node in every group.
 pub const ROLES: &[&str] = &["leader", "candidate", "follower", "observer", "halted"];
 
@@ -389,7 +361,7 @@ impl<M: Machine> Group<M> {
     }
 
     /// Takes the machine's outputs. The embedding protocol calls this after each step.
-    pub fn take_outputs(&mut self) -> Vec<(Origin, M::Output)> {
+    pub(crate) fn take_outputs(&mut self) -> Vec<(Origin, M::Output)> {
         std::mem::take(&mut self.outputs)
     }
 
@@ -603,10 +575,10 @@ impl<M: Machine> Group<M> {
             Message::Request { .. }
             | Message::Appended { .. }
             | Message::Election { message: raft::Message::HeartbeatAck { .. }, .. } => {
-                hear_member(&mut self.raft, from, cx.now);
+                self.raft.hear_member(from, cx.now);
             }
-            Message::Answer { .. } if misses_heartbeat(&self.raft, from, cx.now) => {
-                self.step_election(|raft, cx| excuse_heartbeat(raft, from, cx), cx);
+            Message::Answer { .. } if self.raft.misses_heartbeat(from, cx.now) => {
+                self.step_election(|raft, cx| raft.excuse_heartbeat(from, cx), cx);
             }
             _ => {}
         }
@@ -638,5 +610,36 @@ impl<M: Machine> Group<M> {
             self.on_heartbeat_ack(from, tip, cx);
             self.answer_confirmed_reads(cx);
         }
+    }
+
+    /// Whether a replica has, or has had, any entry.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn has_entries(&self) -> bool {
+        self.log.last().index > 0
+    }
+
+    /// Whether the log has entries that the machine has not applied yet.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn has_unapplied_entries(&self) -> bool {
+        self.log.last().index > self.state.at.index
+    }
+
+    /// The index of the last committed entry in the log. After a loss of writes, [`Group::committed`] is higher.
+    #[must_use]
+    #[doc(hidden)]
+    pub const fn commit_index(&self) -> u64 {
+        self.commit_index
+    }
+
+    /// The leader and term that a voter follows, for the metrics of elections. During a change of members, the new voters count.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn followed_leader(&self) -> Option<Following> {
+        let voters = &self.members().voters;
+        let mut following = Following::new(self.leader().filter(|_| self.halted.is_none()), self.term());
+        following.voters = Some(voters.len() as u32);
+        (self.leads() || voters.contains(&self.me)).then_some(following)
     }
 }

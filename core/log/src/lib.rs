@@ -88,6 +88,11 @@ mod subject;
 #[cfg(test)]
 mod tests;
 
+#[doc(hidden)]
+pub use self::{
+    probe::SECOND_LOG_REASON,
+    signals::{SIGNAL_KIND, signal_kind},
+};
 pub use embedding::{CommandOf, Embedded, EmbedsLog, MessageOf, Stepped};
 pub use entry::{Asker, Entry, Payload, Request};
 pub use group::{Group, Origin, ROLES};
@@ -98,20 +103,6 @@ pub use messages::{Ask, Command, GroupStatus, Message, Notice, Outcome, Record, 
 pub use parameters::{Config, Flaw, Parameters};
 pub use probe::{CONDITIONS, GroupProbe, METRICS, PROMISES};
 pub use seedbed_contract::refusal::{ENTRY_MAX, MemberError, Refusal};
-pub use snapshot::{Snapshot, founding_records};
+pub use snapshot::Snapshot;
 pub use stored::StoredLog;
 pub use subject::MachineSubject;
-
-/// Plumbing between the crates of Seedbed. It may change in any version.
-#[doc(hidden)]
-pub mod __private {
-    pub use crate::disk::without_retained_entries;
-    pub use crate::embedding::{compare_checkpoints_only_if, last_answered_index};
-    pub use crate::follower::received_snapshot_bytes;
-    pub use crate::group::{commit_index, followed_leader, has_entries, has_unapplied_entries};
-    pub use crate::log_probe::has_founded_second_log;
-    pub use crate::parameters::with_packed_entries;
-    pub use crate::probe::SECOND_LOG_REASON;
-    pub use crate::signals::SIGNAL_KIND;
-    pub use crate::subject::{key_of, may_repeat, with_key};
-}

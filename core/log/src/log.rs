@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use seedbed_contract::__private::Encoded;
+use seedbed_contract::encoded::Encoded;
 use seedbed_core_elections::raft::Position;
 use serde::ser::{SerializeSeq, SerializeStruct};
 use serde::{Serialize, Serializer};
@@ -36,7 +36,9 @@ impl PackedBytes {
     fn push(&mut self, entry: &impl Serialize, size: usize) {
         let last = self.chunks.pop_back_if(|last| last.capacity() - last.len() >= size);
         let chunk = last.unwrap_or_else(|| Vec::with_capacity(size.max(Self::CHUNK_BYTES)));
-        self.chunks.push_back(postcard::to_extend(entry, chunk).expect("the log has measured its encoding"));
+        self.chunks.push_back(
+            postcard::serialize_with_flavor(entry, chunk).expect("the log has measured its encoding"),
+        );
     }
 
     fn pop(&mut self, size: usize) {

@@ -99,12 +99,13 @@ impl<M: Machine> LogProbe<M> {
         self.conditions.holds(condition, stepped, &LogView { view, hosts: view.nodes() }, scan)
             || self.watched.as_ref().is_some_and(|watched| watched.probe.is_waived(condition))
     }
-}
 
-/// Whether a majority of empty disks has founded a second log, which lacks the entries that the first one has acknowledged.
-#[must_use]
-pub fn has_founded_second_log<M: Machine>(log: &LogProbe<M>) -> bool {
-    log.watched.as_ref().is_some_and(|watched| watched.probe.losses.has_founded_second_log())
+    /// Whether a majority of empty disks has founded a second log, which lacks the entries that the first one has acknowledged.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn has_founded_second_log(&self) -> bool {
+        self.watched.as_ref().is_some_and(|watched| watched.probe.losses.has_founded_second_log())
+    }
 }
 
 impl<M: Machine> WatchedLog<M> {
@@ -150,7 +151,7 @@ impl<M: Machine> WatchedLog<M> {
         let answered = view
             .state(node)
             .and_then(|state| state.embedded_log())
-            .map_or(0, super::embedding::last_answered_index);
+            .map_or(0, super::Embedded::last_answered_index);
         let before = std::mem::replace(&mut self.answered[node.0 as usize], answered);
         if answered > before {
             self.probe.on_answer(node, answered, &logs, &mut self.findings);
@@ -187,7 +188,7 @@ const fn acting_node<P: EmbedsLog>(what: &Observation<'_, P>) -> Option<NodeId> 
         | Observation::Reply { node, .. }
         | Observation::Up { node, .. }
         | Observation::Down { node } => Some(node),
-        Observation::Links | Observation::Healed | Observation::End => None,
+        _ => None,
     }
 }
 
@@ -204,6 +205,7 @@ fn as_log_event<'a, P: EmbedsLog>(what: &Observation<'a, P>) -> Option<Observati
         Observation::Links => Observation::Links,
         Observation::Healed => Observation::Healed,
         Observation::End => Observation::End,
+        _ => return None,
     })
 }
 

@@ -2,13 +2,13 @@
 
 use bytes::Bytes;
 use seedbed_contract::refusal::Refusal;
-use seedbed_contract::{Blob, Data, Lane, NodeId, Page, Wire};
+use seedbed_contract::{Blob, Data, Lane, NodeId, Page, Wire, variant};
 use seedbed_core_elections::raft::{self, Position};
 use serde::{Deserialize, Serialize};
 
 use super::entry::{Request, SharedEntry};
 use super::members::{MemberChange, Membership};
-use super::signals::{RequestSignal, SIGNAL_KIND};
+use super::signals::{SIGNAL_KIND, signal_kind};
 
 /// The last entry and the last committed entry of the sender's log. Each message of the election carries both, so that heartbeats
 /// show who lacks entries.
@@ -257,7 +257,7 @@ pub(super) fn bulk_bytes(value: &impl Serialize) -> u64 {
 }
 
 pub(super) fn encoded_bytes(value: &impl Serialize) -> u64 {
-    postcard::experimental::serialized_size(value).map_or(0, |size| size as u64)
+    postcard::serialized_size(value).map_or(0, |size| size as u64)
 }
 
 impl<E, Q, A> Message<E, Q, A> {
@@ -289,13 +289,13 @@ impl<E: Data, Q: Data, A: Data> Wire for Message<E, Q, A> {
         if is_bulk { Lane::Bulk } else { Lane::Control }
     }
 
-    fn true_kinds() -> &'static [&'static str] {
-        &[SIGNAL_KIND]
+    fn kinds() -> Vec<&'static str> {
+        [variant::names::<Self>(), &[SIGNAL_KIND]].concat()
     }
 
     #[inline]
-    fn true_kind(&self, _: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
-        blob.and_then(RequestSignal::decode).map(|_| SIGNAL_KIND)
+    fn kind(&self, _: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
+        signal_kind(blob).or_else(|| variant::name_of(self))
     }
 }
 

@@ -107,7 +107,7 @@ impl<E> Record<E> {
     }
 
     fn from_note(record: NoteRecord) -> Option<Self> {
-        let bytes = postcard::to_allocvec(&record).ok()?.into();
+        let bytes = postcard::to_vec(&record).ok()?.into();
         Some(Self::Page { generation: NOTE_GENERATION, bytes })
     }
 }

@@ -136,22 +136,6 @@ pub struct Config<R> {
     pub(super) packs_entries: bool,
 }
 
-/// Lets a single replica pack its applied entries, for a simulated run in which no node restarts. Nobody needs those again.
-#[must_use]
-pub fn with_packed_entries<R>(config: &Config<R>) -> Config<R> {
-    let has_one_replica = config.replicas == 1 && config.hosts.ids().len() <= 1 && !config.is_on_all_nodes;
-    Config {
-        parameters: config.parameters.clone(),
-        voters: Arc::clone(&config.voters),
-        hosts: config.hosts.clone(),
-        election: Arc::clone(&config.election),
-        rules: Arc::clone(&config.rules),
-        policies: config.policies.clone(),
-        packs_entries: has_one_replica && config.parameters.flaw == Flaw::None && !config.is_volatile,
-        ..*config
-    }
-}
-
 impl<R> Config<R> {
     /// The configuration of a group whose first voters are the nodes from 0 on.
     ///
@@ -221,5 +205,22 @@ impl<R> Config<R> {
             // Any other planted bug switches off the recovery from lost disks.
             _ => &[],
         })
+    }
+
+    /// Lets a single replica pack its applied entries, for a simulated run in which no node restarts. Nobody needs those again.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn with_packed_entries(&self) -> Self {
+        let has_one_replica = self.replicas == 1 && self.hosts.ids().len() <= 1 && !self.is_on_all_nodes;
+        Self {
+            parameters: self.parameters.clone(),
+            voters: Arc::clone(&self.voters),
+            hosts: self.hosts.clone(),
+            election: Arc::clone(&self.election),
+            rules: Arc::clone(&self.rules),
+            policies: self.policies.clone(),
+            packs_entries: has_one_replica && self.parameters.flaw == Flaw::None && !self.is_volatile,
+            ..*self
+        }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Both timeouts allow for the length of the request, and do not run while the requests before it are getting their answers.
 
-use seedbed_contract::__private::time_at_min_rate;
+use seedbed_contract::progress::time_at_min_rate;
 use seedbed_contract::{CommandId, Duration, Machine, NodeId, Time};
 use serde::Serialize;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::Leadership;
+use seedbed_contract::leadership::Leadership;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
@@ -320,7 +320,7 @@ impl<M: Machine> GroupProbe<M> {
             Observation::Links => self.losses.on_node_or_link_fault(None),
             Observation::End => self.on_end(view, findings),
             Observation::Healed => self.is_minority_down = is_minority_down(view),
-            Observation::Command { .. } | Observation::Reply { .. } => {}
+            _ => {}
         }
         if self.is_minority_down || self.losses.has_founded_second_log() {
             let is_news = had_second_log != self.losses.has_founded_second_log();

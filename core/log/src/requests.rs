@@ -4,8 +4,8 @@
 //! next one if the leader changes. A repeated request has one effect, because its identity stays the same.
 
 use bytes::Bytes;
-use seedbed_contract::__private::time_at_min_rate;
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::progress::time_at_min_rate;
 use seedbed_contract::refusal::Refusal;
 use seedbed_contract::{CommandId, Duration, Machine, NodeId, Time};
 use seedbed_core_elections::Elector;
@@ -452,7 +452,7 @@ impl<M: Machine> Group<M> {
             return Ok(());
         }
         let Payload::Change { entry, .. } = whole.payload else { return Ok(()) };
-        let mut rest = Bytes::from(postcard::to_allocvec(&entry).map_err(|_| Refusal::TooLarge)?);
+        let mut rest = Bytes::from(postcard::to_vec(&entry).map_err(|_| Refusal::TooLarge)?);
         while rest.len() > PART_BYTES_MAX {
             let part = rest.split_to(PART_BYTES_MAX);
             self.log.push(Entry { term, at, payload: Payload::Part(part) }.into());

@@ -84,7 +84,7 @@ impl<A: Clone> Sessions<A> {
         A: Serialize,
     {
         let keyed = self.clients.iter().filter(|(_, session)| session.answered == 0).take(CLIENTS_MAX);
-        keyed.flat_map(|client| postcard::experimental::serialized_size(&client)).sum()
+        keyed.flat_map(|client| postcard::serialized_size(&client)).sum()
     }
 
     fn has_room(&self) -> bool {

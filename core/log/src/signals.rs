@@ -1,6 +1,6 @@
 //! Signals: the keepalives and loss probes that nodes exchange about requests that take long.
 //!
-//! [`Message`] cannot grow. So a signal is a small blob beside a message that earlier releases ignore.
+//! Peers and recordings know a signal as a small blob beside a [`Message`] without effect. Only this file knows that form.
 //!
 //! A node repeats a short request after a second, but the answer may be long, and take much longer. A second copy would only
 //! queue behind the first. So the node that has answered sends a *marker* behind the answer instead, and answers again only
@@ -16,10 +16,16 @@ use super::entry::Asker;
 use super::group::{Cx, Group};
 use super::messages::Message;
 
-/// The [true kind](seedbed_contract::Wire::true_kind) of a message that carries a signal.
+/// The [kind](seedbed_contract::Wire::kind) of a message that carries a signal.
 pub const SIGNAL_KIND: &str = "LogSignal";
 
-/// The first byte of a signal. No [stamp](super::stamp) begins with it, so earlier releases drop the blob.
+/// [`SIGNAL_KIND`], if a message of the log with this blob is a signal.
+#[must_use]
+pub fn signal_kind(blob: Option<&Blob>) -> Option<&'static str> {
+    blob.and_then(RequestSignal::decode).map(|_| SIGNAL_KIND)
+}
+
+/// The first byte of a signal. No [stamp](super::stamp) begins with it.
 const SIGNAL_PREFIX: u8 = u8::MAX;
 /// The number of recent long answers that a node is sure to remember. It remembers at most twice as many.
 const REMEMBERED_LONG_ANSWERS_MIN: usize = 4096;
@@ -45,7 +51,7 @@ impl RequestSignal {
             Self::Marker(_) => Message::Fetch { at: Position::default(), place: Bytes::new() },
             Self::UnderWay(_) | Self::MarkerArrived(_) => Message::Apply,
         };
-        if let Ok(bytes) = postcard::to_allocvec(&(SIGNAL_PREFIX, self)) {
+        if let Ok(bytes) = postcard::to_vec(&(SIGNAL_PREFIX, self)) {
             cx.send_blob_now(to, carrier, Blob::new(bytes));
         }
     }

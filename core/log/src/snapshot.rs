@@ -112,7 +112,7 @@ impl<M: Machine> Snapshot<M> {
     /// Turns a page of the machine into a page of a snapshot.
     #[must_use]
     pub fn wrap_page(page: Bytes) -> Option<Bytes> {
-        postcard::to_allocvec(&PageContent::<M::Answer>::Machine(page)).ok().map(Bytes::from)
+        postcard::to_vec(&PageContent::<M::Answer>::Machine(page)).ok().map(Bytes::from)
     }
 
     /// Encodes the snapshot, one page at a time.
@@ -126,32 +126,22 @@ impl<M: Machine> Snapshot<M> {
     }
 }
 
-/// The records on the disk of the only voter of a group that begins with the pages of a [`Snapshot`], each with its tag.
-pub fn founding_records<E>(
-    at: Position,
-    pages: Vec<Bytes>,
-    voter: NodeId,
-) -> impl Iterator<Item = (Tag, Record<E>)> {
-    let end = Record::founding_end(at, pages.len() as u32, voter);
-    [Record::founding_vote(at)].into_iter().chain(pages.into_iter().map(Record::founding_page)).chain([end])
-}
-
 const FOUNDING_GENERATION: u32 = 1;
 
 impl<E> Record<E> {
-    /// The first of the [`founding_records`], for a caller that has one page at a time.
+    /// The first record, with its tag, on the disk of the only voter of a group that begins with the pages of a [`Snapshot`].
     #[must_use]
     pub const fn founding_vote(at: Position) -> (Tag, Self) {
         (VOTE_TAG, Self::Vote(raft::Record { term: at.term, voted_for: None }))
     }
 
-    /// The record among the [`founding_records`] that holds this page.
+    /// The record on that disk that holds this page.
     #[must_use]
     pub const fn founding_page(bytes: Bytes) -> (Tag, Self) {
         (generation_tag(FOUNDING_GENERATION), Self::Page { generation: FOUNDING_GENERATION, bytes })
     }
 
-    /// The last of the [`founding_records`], after this number of pages.
+    /// The last record on that disk, after this number of pages.
     #[must_use]
     pub fn founding_end(at: Position, pages: u32, voter: NodeId) -> (Tag, Self) {
         let members = Box::new(Membership::of([voter]));

@@ -63,7 +63,7 @@ impl LogStamp {
     }
 
     fn encode(&self) -> Option<Blob> {
-        postcard::to_allocvec(self).ok().map(Blob::new)
+        postcard::to_vec(self).ok().map(Blob::new)
     }
 }
 
@@ -97,7 +97,7 @@ impl<M: Machine> Group<M> {
         if !self.handles_disk_loss() {
             return None;
         }
-        let mut terms = SmallVec::<[u64; 4]>::from_slice(terms);
+        let mut terms = SmallVec::<u64, 4>::from(terms);
         terms.extend(self.leads().then(|| self.term()));
         terms.dedup();
         let stamp = LogStamp {

@@ -146,8 +146,8 @@ impl<M: Machine> State<M> {
 
     /// Encodes the page at the cursor `place`: see [`Machine::page`].
     pub(super) fn encode_page(&mut self, place: &[u8]) -> Option<Page> {
-        let encode = |part: &PageContent<M::Answer>| postcard::to_allocvec(part).ok().map(Bytes::from);
-        let next = |place: &PageCursor| postcard::to_allocvec(place).ok().map(Bytes::from);
+        let encode = |part: &PageContent<M::Answer>| postcard::to_vec(part).ok().map(Bytes::from);
+        let next = |place: &PageCursor| postcard::to_vec(place).ok().map(Bytes::from);
         if place.is_empty() {
             let (now, full_until) = (self.now, self.sessions.full_until);
             let head = match self.offset {

@@ -1,8 +1,8 @@
 //! A replicated machine as a subject of experiments and clusters.
 
-use seedbed_contract::__private::Readers;
 use seedbed_contract::history::Operation;
 use seedbed_contract::settings::Setting;
+use seedbed_contract::unused_key::Readers;
 use seedbed_contract::{
     Answer, Check, Declarations, Dice, Directions, FaultKind, Gauge, Machine, Metric, Never, Subject, Turn,
     UnusedKey,
@@ -139,13 +139,13 @@ impl<M: MachineSubject> Subject for Group<M> {
             "installed",
         ]);
         let mut declarations =
-            Declarations::default().with_directions(directions).with_following(crate::group::followed_leader);
+            Declarations::default().with_directions(directions).with_following(Self::followed_leader);
         declarations.may_excuse_history = true;
         declarations.has_throughput = true;
         // Any node of the cluster may become a member, and would then need the entries.
         declarations.savings = Some(|_| None);
-        declarations.retries.with_key = with_key;
-        declarations.retries.key_of = key_of;
+        declarations.retries.with_key = Command::with_key;
+        declarations.retries.key_of = Command::key;
         declarations.retries.is_definite_failure =
             |reply| matches!(reply, Outcome::Refused(refusal) if refusal.is_certain());
         declarations.whole_run_metrics = &["committed"];
@@ -157,7 +157,7 @@ impl<M: MachineSubject> Subject for Group<M> {
                 must_agree: true,
             })
         };
-        declarations.footprint = |group, whole| Some(crate::disk::without_retained_entries(group, whole));
+        declarations.footprint = |group, whole| Some(group.without_retained_entries(whole));
         declarations
     }
 
@@ -206,7 +206,7 @@ impl<M: MachineSubject> Subject for Group<M> {
     }
 
     fn may_repeat(command: &Self::Command) -> bool {
-        may_repeat(command)
+        command.may_repeat()
     }
 
     fn operation(command: &Self::Command, reply: Option<&Self::Reply>) -> Option<Operation> {
@@ -247,24 +247,6 @@ impl<M: MachineSubject> Subject for Group<M> {
     }
 }
 
-/// Gives a change this idempotency key, unless it has one.
-pub fn with_key<E, Q>(command: Command<E, Q>, new: u64) -> Command<E, Q> {
-    match command {
-        Command::Change { entry, key } => Command::Change { entry, key: key.or(Some(new)) },
-        other => other,
-    }
-}
-
-/// The idempotency key of a change.
-pub const fn key_of<E, Q>(command: &Command<E, Q>) -> Option<u64> {
-    if let Command::Change { key, .. } = command { *key } else { None }
-}
-
-/// Whether a client may repeat the command, because it cannot have a second effect.
-pub const fn may_repeat<E, Q>(command: &Command<E, Q>) -> bool {
-    !matches!(command, Command::Change { key: None, .. } | Command::Members(_) | Command::Transfer(_))
-}
-
 /// The cause of a refusal, without the advice that its message gives to an operator.
 const fn short_reason(refusal: Refusal) -> &'static str {
     match refusal {
@@ -278,5 +260,28 @@ const fn short_reason(refusal: Refusal) -> &'static str {
         Refusal::Diverged | Refusal::Unreadable | Refusal::Contradicted | Refusal::OtherLog => {
             "the replica has halted"
         }
+    }
+}
+
+impl<E, Q> Command<E, Q> {
+    /// Gives a change this idempotency key, unless it has one.
+    #[doc(hidden)]
+    pub fn with_key(self, new: u64) -> Self {
+        match self {
+            Self::Change { entry, key } => Self::Change { entry, key: key.or(Some(new)) },
+            other => other,
+        }
+    }
+
+    /// The idempotency key of a change.
+    #[doc(hidden)]
+    pub const fn key(&self) -> Option<u64> {
+        if let Self::Change { key, .. } = self { *key } else { None }
+    }
+
+    /// Whether a client may repeat the command, because it cannot have a second effect.
+    #[doc(hidden)]
+    pub const fn may_repeat(&self) -> bool {
+        !matches!(self, Self::Change { key: None, .. } | Self::Members(_) | Self::Transfer(_))
     }
 }

@@ -12,7 +12,6 @@
 
 pub mod distribution;
 pub mod import;
-mod reserved;
 pub mod settings;
 #[doc(hidden)]
 pub mod splitmix;
@@ -20,19 +19,3 @@ pub mod table;
 mod time;
 
 pub use time::{Duration, Time};
-
-/// Plumbing for the other crates of Seedbed. It may change in any version.
-#[doc(hidden)]
-pub mod __private {
-    pub use crate::table::columns::{EPOCH, body_with_few_titles, has_extra_bars, unit_below_title};
-    pub use crate::table::date::is_moment;
-    pub use crate::table::margins::{
-        are_units, drop_margins, is_margin, margin_lines, read_rows, split_rows, table_of,
-    };
-    pub use crate::table::notes::Notes;
-    pub use crate::table::number::compound_seconds;
-    pub use crate::table::numeric_dates::{MomentColumns, UNKNOWN, bare_numbers, spell_dates};
-    pub use crate::table::separator::only_blanks_give_values;
-    pub use crate::table::summary::{is_summary, is_total};
-    pub use crate::table::unit::{has_any, size_unit};
-}

@@ -6,8 +6,9 @@ use bytes::Bytes;
 use seedbed_contract::choice;
 use seedbed_contract::settings;
 use seedbed_contract::{BlobId, Duration};
-use serde::{Deserialize, Deserializer, Serialize, de};
+use serde::{Deserialize, Serialize};
 
+use crate::program::ProgramCall;
 use crate::trust::ANSWER_BYTES_MAX;
 
 /// The maximum length of an argument, in bytes.
@@ -38,8 +39,26 @@ choice! {
 }
 
 /// The computation of a task.
-#[derive(Clone, Debug, Default, Eq, Hash, PartialEq, Serialize)]
-pub struct Call {
+#[derive(Clone, Debug, Eq, Hash, PartialEq)]
+pub enum Call {
+    /// A built-in service computes it.
+    Service(ServiceCall),
+    /// A native program computes it, which its worker lists. No text can hold such a call, because it needs a grant of its own.
+    Program(ProgramCall, Limits),
+    /// Only in the job of a worker: waits until the cancelled run of its copy has ended.
+    EndOfRun,
+}
+
+impl Default for Call {
+    fn default() -> Self {
+        Self::Service(ServiceCall::default())
+    }
+}
+
+/// The call of a built-in service.
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(rename = "Call", expecting = "struct Call")]
+pub struct ServiceCall {
     /// The service that runs it.
     pub service: Service,
     /// The argument, of up to [`ARGUMENT_BYTES_MAX`] bytes.
@@ -48,25 +67,6 @@ pub struct Call {
     pub module: Option<BlobId>,
     /// The limits of the computation.
     pub limits: Limits,
-}
-
-/// Users write text: raw commands and scenarios. So text never holds the call of a program, which needs a grant of its own.
-/// Logs and messages are binary.
-impl<'de> Deserialize<'de> for Call {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        #[derive(Deserialize)]
-        #[serde(rename = "Call", expecting = "struct Call")]
-        struct Fields {
-            service: Service,
-            argument: Bytes,
-            module: Option<BlobId>,
-            limits: Limits,
-        }
-        let is_text = from.is_human_readable();
-        let Fields { service, argument, module, limits } = Fields::deserialize(from)?;
-        let call = Self { service, argument, module, limits };
-        if is_text && call.is_program() { Err(de::Error::custom(NO_MODULE)) } else { Ok(call) }
-    }
 }
 
 /// The limits of a computation. If it exceeds one, it fails.
@@ -111,9 +111,38 @@ impl Call {
     /// A stand-in service with this argument.
     #[must_use]
     pub fn stand_in(argument: impl Into<Bytes>) -> Arc<Self> {
-        Arc::new(Self { argument: argument.into(), ..Self::default() })
+        Arc::new(Self::Service(ServiceCall { argument: argument.into(), ..ServiceCall::default() }))
     }
 
+    /// The native program, if it calls one.
+    #[must_use]
+    pub const fn program(&self) -> Option<&ProgramCall> {
+        if let Self::Program(program, _) = self { Some(program) } else { None }
+    }
+
+    /// The limits of the computation.
+    #[must_use]
+    pub fn limits(&self) -> Limits {
+        match self {
+            Self::Service(ServiceCall { limits, .. }) | Self::Program(_, limits) => *limits,
+            Self::EndOfRun => Limits::default(),
+        }
+    }
+
+    pub(crate) const fn is_program(&self) -> bool {
+        matches!(self, Self::Program(..))
+    }
+
+    pub(crate) const fn is_stand_in(&self) -> bool {
+        matches!(self, Self::Service(ServiceCall { service: Service::StandIn, .. }))
+    }
+
+    pub(crate) const fn module(&self) -> Option<BlobId> {
+        if let Self::Service(call) = self { call.module } else { None }
+    }
+}
+
+impl ServiceCall {
     /// Checks the call. Returns the reason if it is invalid.
     #[must_use]
     pub fn flaw(&self) -> Option<&'static str> {

@@ -45,25 +45,7 @@ mod experiment;
 pub mod hub;
 pub mod import;
 pub mod policy;
-mod program;
+#[doc(hidden)]
+pub mod program;
 mod subject;
 pub mod trust;
-
-/// Plumbing between the crates of Seedbed. It may change in any version.
-#[doc(hidden)]
-pub mod __private {
-    pub use crate::cluster::hub_node::last_answered;
-    pub use crate::cluster::shutdown::{AFTER_SHUTDOWN, drain_command};
-    pub use crate::hub::entry::WORKER_TAGS_MAX;
-    pub use crate::hub::rerun::{Rerun, RerunError, rerun};
-    pub use crate::hub::state::attempt_history::Run;
-    pub use crate::hub::state::export::{
-        TaskDetails, TaskRecord, WorkerDetails, accepts_programs, knows_tag, supports_reruns, task_details,
-        task_record, worker_details,
-    };
-    pub use crate::hub::state::wait_reasons::Wait;
-    pub use crate::program::{
-        IDEMPOTENT_PREFIX, LACKS_PREFIX, NAME_FORM, ProgramCall, TAG_PREFIX, TEXT_FORM, VALUE_FORM,
-        VALUES_MAX, awaits_end, failed_start, failure, is_name, is_text, is_value, refusal, tag, values_tag,
-    };
-}

@@ -1,24 +1,13 @@
 //! The call of a native program: one that a worker lists in its `programs.toml`.
-//!
-//! [`Service`] is frozen, and a successor would duplicate every type up to the protocol. So a program's call is a [`Call`] of
-//! `wasm` without a module, whose argument is [`MARK`] and then a [`ProgramCall`]. Earlier releases refuse that. This is an
-//! exception to the rule against magic values, and only this file knows the encoding.
-//!
-//! No user's input may take that form except through [`ProgramCall::into_call`]: [`Call::flaw`] refuses it, and so does every
-//! reader of a `Call` from text.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::call::{ARGUMENT_BYTES_MAX, Call, Limits, Service};
+use crate::call::ARGUMENT_BYTES_MAX;
 use crate::hub::{REASON_BYTES_MAX, TAG_BYTES_MAX};
 
-/// The start of the argument. The last byte is the version of the encoding.
-const MARK: &[u8] = b"\0program\x01";
-/// The whole argument of the call [`end_of_run`].
-const END_OF_RUN: &[u8] = b"\0end of run";
 /// The start of a tag by which a worker offers a program, and of the prefix of a grant for it.
 pub const TAG_PREFIX: &str = "program:";
 /// The start of the second tag of a program that declares kinds of values. Workers of earlier releases never have it.
@@ -50,7 +39,7 @@ pub const VALUE_FORM: &str =
     "1 to 255 ASCII letters, digits, `_`, `.` and `-`, with neither `.` nor `-` first";
 
 /// What a submitter asks of a program.
-#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct ProgramCall {
     /// The name under which workers list the program.
     pub name: String,
@@ -63,23 +52,6 @@ pub struct ProgramCall {
 }
 
 impl ProgramCall {
-    /// The program that a call asks for, if it asks for one.
-    #[must_use]
-    pub fn of(call: &Call) -> Option<Self> {
-        match postcard::take_from_bytes(encoded(call)?) {
-            Ok((program, [])) => Some(program),
-            _ => None,
-        }
-    }
-
-    /// The call that the hub stores and sends.
-    #[must_use]
-    pub fn into_call(self, limits: Limits) -> Call {
-        // Writing to memory fails only if there is none left.
-        let argument = postcard::to_extend(&self, MARK.to_vec()).unwrap_or_default();
-        Call { service: Service::Wasm, argument: argument.into(), module: None, limits }
-    }
-
     /// The tag of the workers that list the program.
     #[must_use]
     pub fn tag(&self) -> String {
@@ -111,17 +83,6 @@ impl ProgramCall {
         (self.input.len() > ARGUMENT_BYTES_MAX)
             .then_some("the standard input of a program must not be longer than 65,536 bytes")
     }
-}
-
-/// The call of a job that only waits until the cancelled run of its copy has ended. No hub accepts it, because it lacks a module.
-pub(crate) fn end_of_run() -> Call {
-    Call { service: Service::Wasm, argument: Bytes::from_static(END_OF_RUN), ..Call::default() }
-}
-
-/// Whether this is the call of a job that waits for a cancelled run.
-#[must_use]
-pub fn awaits_end(call: &Call) -> bool {
-    call.service == Service::Wasm && call.module.is_none() && call.argument == END_OF_RUN
 }
 
 /// The tag of the workers that list the program of this name.
@@ -224,40 +185,26 @@ impl std::fmt::Display for Failure<'_> {
     }
 }
 
-fn encoded(call: &Call) -> Option<&[u8]> {
-    if call.service == Service::Wasm && call.module.is_none() {
-        call.argument.strip_prefix(MARK)
-    } else {
-        None
-    }
-}
-
-impl Call {
-    /// Whether it claims to be the call of a program.
-    pub(crate) fn is_program(&self) -> bool {
-        encoded(self).is_some()
-    }
-
-    /// Checks the call of a program, whose task needs these tags. Returns the reason if it is invalid.
-    pub(crate) fn program_flaw(&self, tags: &[String], knows_kinds: bool) -> Option<&'static str> {
-        let Some(program) = ProgramCall::of(self) else { return Some(crate::call::NO_MODULE) };
-        if !tags.contains(&program.tag()) {
+impl ProgramCall {
+    /// Checks the call for a task that needs these tags. Returns the reason if it is invalid.
+    pub(crate) fn flaw_in_task(&self, tags: &[String], knows_kinds: bool) -> Option<&'static str> {
+        if !tags.contains(&self.tag()) {
             return Some("the task of a program must need the tag of that program");
         }
-        let flaw = if knows_kinds && tags.contains(&values_tag(&program.name)) {
-            program.flaw()
+        if knows_kinds && tags.contains(&values_tag(&self.name)) {
+            self.flaw()
         } else {
             let rule =
                 "a value may have only letters, digits, `_`, `.` and `-`, and neither `.` nor `-` first";
-            program.flaw_with(is_value, rule)
-        };
-        flaw.or_else(|| self.limits.flaw())
+            self.flaw_with(is_value, rule)
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::call::{Call, Limits, Service, ServiceCall};
 
     fn zip(value: &str) -> ProgramCall {
         let values = BTreeMap::from([("file".to_owned(), value.to_owned())]);
@@ -271,29 +218,29 @@ mod tests {
 
     #[test]
     fn a_call_is_read_back_but_never_from_text() {
-        let call = zip("a.txt").into_call(Limits::default());
-        assert_eq!(ProgramCall::of(&call), Some(zip("a.txt")));
-        assert_eq!(call.program_flaw(&["program:zip".into()], true), None);
-        assert!(call.program_flaw(&["program:zi".into()], true).is_some());
-        assert!(call.flaw().is_some());
-        assert_eq!(postcard::from_bytes(&postcard::to_allocvec(&call).unwrap()), Ok(call.clone()));
+        assert_eq!(zip("a.txt").flaw_in_task(&["program:zip".into()], true), None);
+        assert!(zip("a.txt").flaw_in_task(&["program:zi".into()], true).is_some());
+        let call = Call::Program(zip("a.txt"), Limits::default());
+        assert_eq!(call.argument_length(), call.argument().len());
+        assert_eq!(postcard::from_bytes(&postcard::to_vec(&call).unwrap()), Ok(call.clone()));
         let refusal = serde_json::from_value::<Call>(serde_json::to_value(&call).unwrap()).unwrap_err();
         assert_eq!(refusal.to_string(), "`wasm` needs a module");
     }
 
     #[test]
     fn nothing_else_is_a_program() {
-        let call = zip("a").into_call(Limits::default());
-        let longer = [&call.argument[..], b"x"].concat().into();
+        let bytes = postcard::to_vec(&Call::Program(zip("a"), Limits::default())).unwrap();
+        let carrier: ServiceCall = postcard::from_bytes(&bytes).unwrap();
+        assert!(carrier.flaw().is_some());
+        let longer = [&carrier.argument[..], b"x"].concat().into();
         for other in [
-            Call { service: Service::Sha256, ..call.clone() },
-            Call { module: Some(seedbed_contract::BlobId([0; 32])), ..call.clone() },
-            Call { argument: call.argument.slice(1..), ..call.clone() },
-            Call { argument: call.argument.slice(..20), ..call.clone() },
-            Call { argument: longer, ..call },
+            ServiceCall { service: Service::Sha256, ..carrier.clone() },
+            ServiceCall { module: Some(seedbed_contract::BlobId([0; 32])), ..carrier.clone() },
+            ServiceCall { argument: carrier.argument.slice(1..), ..carrier.clone() },
+            ServiceCall { argument: carrier.argument.slice(..20), ..carrier.clone() },
+            ServiceCall { argument: longer, ..carrier },
         ] {
-            assert_eq!(ProgramCall::of(&other), None);
-            assert!(other.program_flaw(&["program:zip".into()], true).is_some());
+            assert_eq!(postcard::from_bytes(&postcard::to_vec(&other).unwrap()), Ok(Call::Service(other)));
         }
     }
 
@@ -317,11 +264,11 @@ mod tests {
             "é",
             &"x".repeat(256),
         ] {
-            let call = zip(bad).into_call(Limits::default());
+            let call = zip(bad);
             let both = [tag("zip"), values_tag("zip")];
-            assert!(call.program_flaw(&both[..1], true).is_some(), "{bad}");
-            assert!(call.program_flaw(&both, false).is_some(), "{bad}");
-            assert_eq!(call.program_flaw(&both, true).is_some(), bad.contains(['\n', '\0']), "{bad}");
+            assert!(call.flaw_in_task(&both[..1], true).is_some(), "{bad}");
+            assert!(call.flaw_in_task(&both, false).is_some(), "{bad}");
+            assert_eq!(call.flaw_in_task(&both, true).is_some(), bad.contains(['\n', '\0']), "{bad}");
         }
     }
 }

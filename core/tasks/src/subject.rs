@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::JobDemands;
 use seedbed_contract::distribution::Files;
+use seedbed_contract::hardware::JobDemands;
 use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::{
@@ -99,14 +99,7 @@ impl Subject for Cluster {
             is_withdrawal: |notice| matches!(notice, Notice::Ended { how: How::Stopped, .. }),
         });
         declarations.footprint = |node, whole| Some(crate::experiment::footprint::adjust(node, whole));
-        declarations.memory_needed = |load, config, commands| {
-            let load: &Load = load.downcast_ref().expect("a load of this protocol");
-            load.memory_needed(config, commands).0
-        };
-        declarations.raw_writer = Some(|config, loads| {
-            let loads: &Vec<Load> = loads.downcast_ref().expect("the loads of this protocol");
-            Box::new(ClusterWriter::new(config).with_users_of(loads))
-        });
+        declarations.memory_needed = |load, config, commands| load.memory_needed(config, commands).0;
         declarations
     }
 
@@ -237,20 +230,16 @@ impl Subject for Cluster {
 
     fn command_kind(command: &Command) -> Option<&'static str> {
         Some(match command {
-            Command::Submit { .. } | Command::SubmitOnce { .. } | Command::SubmitProfiled { .. } => "submit",
+            Command::Submit { .. }
+            | Command::SubmitOnce { .. }
+            | Command::SubmitProfiled { .. }
+            | Command::Rerun { .. } => "submit",
             Command::Cancel { .. } => "cancel",
             Command::Await { .. } => "await",
             Command::Status { .. } | Command::List { .. } | Command::Workers | Command::Summary => "query",
             Command::Store { .. } => "store",
-            Command::Log(_) => "log",
+            Command::Log(_) | Command::Drain => "log",
         })
-    }
-
-    fn supply(
-        load: &mut Load,
-        read: &mut dyn FnMut(&str) -> Result<String, String>,
-    ) -> Result<(), (&'static str, String)> {
-        load.supply(read)
     }
 
     fn supply_shared(load: &mut Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
@@ -325,7 +314,7 @@ impl Subject for Cluster {
     fn perform(config: &Config, job: &Job, _: &dyn Store) -> Option<JobOutcome> {
         Some(match config.recorded_jobs.find(job) {
             Some(recorded) => recorded.outcome.clone(),
-            None => JobOutcome::Answered(stand_in(&job.call.argument).into()),
+            None => JobOutcome::Answered(stand_in(&job.call.argument()).into()),
         })
     }
 }

@@ -71,7 +71,7 @@ impl Machine for Directory {
 
     fn page(&mut self, place: &[u8]) -> Page {
         let (users, next) = self.list(&String::from_utf8_lossy(place));
-        let bytes = postcard::to_allocvec(&(self.last_number, users)).unwrap_or_default();
+        let bytes = postcard::to_vec(&(self.last_number, users)).unwrap_or_default();
         Page { bytes: bytes.into(), next: next.map(Into::into) }
     }
 
@@ -149,7 +149,7 @@ impl Directory {
             if bytes >= PAGE {
                 return (users, Some(name.clone()));
             }
-            bytes += postcard::experimental::serialized_size(user).unwrap_or(PAGE);
+            bytes += postcard::serialized_size(user).unwrap_or(PAGE);
             users.push(user.clone());
         }
         (users, None)

@@ -44,7 +44,7 @@ fn a_grant_covers_its_name_and_what_lies_below_it() {
             names.into_iter().filter(|name| grant.allows("kv", Level::Read, name)).collect();
         assert_eq!(allowed, covered, "{text}");
         assert_eq!(grant.to_string().parse().as_ref(), Ok(&grant));
-        assert_eq!(postcard::from_bytes::<Grant>(&postcard::to_allocvec(&grant).unwrap()).unwrap(), grant);
+        assert_eq!(postcard::from_bytes::<Grant>(&postcard::to_vec(&grant).unwrap()).unwrap(), grant);
     }
     let grant: Grant = "kv:read:test".parse().unwrap();
     assert!(grant.allows_all("kv", Level::Read, "test/") && !grant.allows_all("kv", Level::Read, "test"));
@@ -55,7 +55,7 @@ fn a_grant_of_version_1_stays_a_prefix() {
     let stored = b"\x02kv\x01\x04app-";
     let grant: Grant = postcard::from_bytes(stored).unwrap();
     assert_eq!(grant.to_string(), "kv:write:app-*");
-    assert_eq!(postcard::to_allocvec(&grant).unwrap(), stored);
+    assert_eq!(postcard::to_vec(&grant).unwrap(), stored);
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn pages_hold_everything_but_secrets() {
         (place, pages) = (page.next, pages + 1);
     }
     assert!(pages > 1);
-    assert_eq!(postcard::to_allocvec(&first), postcard::to_allocvec(&second));
+    assert_eq!(postcard::to_vec(&first), postcard::to_vec(&second));
     assert_eq!(credential(&second, 9).unwrap().secret, secret);
     assert_ne!(credential(&second, 8).unwrap().secret, secret);
 }

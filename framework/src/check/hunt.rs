@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::path::PathBuf;
 
+use seedbed_runner::common::scratch::Scratch;
+use seedbed_runner::common::shell::quoted;
 use seedbed_runner::explain::Side;
 use seedbed_runner::hunt::{Finding, Search, Shrunk, Target};
-use seedbed_runner::run::{Scratch, quoted};
 
 use super::{Check, SAVED_FILE, program, show};
 use crate::commands::hunt::shrinking::shrink_in_test;

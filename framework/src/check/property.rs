@@ -1,6 +1,7 @@
 //! A test that needs no scenario.
 
-use seedbed_contract::__private::{Base, ELECTION_CONDITIONS};
+use seedbed_contract::declarations::Base;
+use seedbed_contract::leadership::conditions::ELECTION_CONDITIONS;
 use seedbed_contract::{Declarations, Dice, FaultKind, Keys, Life, NodeId, Subject, Turn};
 
 use super::property_scenario::{ONE_LEADER, PropertyTest};

@@ -1,6 +1,6 @@
 //! The scenario of a property test, in Rust and in Python.
 
-use seedbed_contract::__private::Base;
+use seedbed_contract::declarations::Base;
 use seedbed_contract::ready::{CONVERGED, PROGRESS};
 use serde::Deserialize;
 

@@ -4,8 +4,9 @@ use std::io::{Write, stderr};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use seedbed_runner::__private::{check_memory, doubts_of_inputs, show_inputs};
-use seedbed_runner::run::{Experiment, Registry, Request, Source};
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::registry::Registry;
 
 use super::{Done, Verdict, assignment, print, scenarios, tell};
 
@@ -56,14 +57,14 @@ impl Check {
             "{} x {}\n{}",
             count(experiment.points.len() as u64, "point"),
             count(seeds, "seed"),
-            show_inputs(&experiment)
+            experiment.show_inputs()
         ))
     }
 }
 
 /// Warns about ignored keys, doubtful input and scarce memory, for commands that write no report.
 pub(super) fn warn(experiment: &Experiment) -> anyhow::Result<()> {
-    for warning in experiment.warnings().iter().chain(&doubts_of_inputs(experiment)) {
+    for warning in experiment.warnings().iter().chain(&experiment.doubts_of_inputs()) {
         print_warning(experiment, warning);
     }
     demand_memory(experiment, 1)
@@ -71,7 +72,7 @@ pub(super) fn warn(experiment: &Experiment) -> anyhow::Result<()> {
 
 /// Refuses an experiment that cannot fit the memory, and warns if it may not fit on this number of threads.
 pub(super) fn demand_memory(experiment: &Experiment, threads: usize) -> anyhow::Result<()> {
-    match check_memory(experiment, threads) {
+    match experiment.check_memory(threads) {
         Err(problem) => anyhow::bail!("{}: {problem}", experiment.path.display()),
         Ok(Some(warning)) => print_warning(experiment, &warning),
         Ok(None) => {}

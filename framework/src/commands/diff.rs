@@ -55,7 +55,7 @@ impl Diff {
         }))?;
         let page = folder.shown().join(page.file_name().unwrap_or_default());
         let whole = || format!("{}{}\n", compared.terminal(folder::width()), page.display());
-        print(&seedbed_reports::__private::line_if_identical(&compared).unwrap_or_else(whole))?;
+        print(&seedbed_reports::compare::line_if_identical(&compared).unwrap_or_else(whole))?;
         Ok(Verdict::Holds)
     }
 }

@@ -14,7 +14,7 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result, bail};
 use seedbed_reports::RESULTS_VERSION;
-use seedbed_runner::run::Experiment;
+use seedbed_runner::experiment::Experiment;
 use serde_json::json;
 
 pub(super) use self::system::{sync_file, sync_names};

@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use seedbed_runner::__private::remove_while_in_use;
-use seedbed_runner::run::Scratch;
+use seedbed_runner::common::scratch::{Scratch, remove_while_in_use};
 
 /// The experiment that is running.
 #[derive(Clone, Debug, Default)]

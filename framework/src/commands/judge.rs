@@ -41,7 +41,7 @@ pub(super) struct Judge {
     #[arg(long, value_enum)]
     model: Option<Kind>,
     /// The level at which transactions are judged. Default: strict-serializable.
-    #[arg(long, value_name = "LEVEL", visible_alias = "consistency-models", alias = "level", value_parser = isolation())]
+    #[arg(long, value_name = "LEVEL", visible_alias = "consistency-models", value_parser = isolation())]
     isolation: Option<Isolation>,
     /// How to read a two-element list in operations without a `key`. By default, inferred from the history.
     #[arg(long, value_enum)]

@@ -11,8 +11,9 @@ use seedbed_contract::settings::{Fields, Setting, Shape, nearest};
 use seedbed_contract::{Check, Metric, MetricKind};
 use seedbed_runner::format::listing;
 use seedbed_runner::library;
-use seedbed_runner::run::guests::GuestName;
-use seedbed_runner::run::{Entry, Registry};
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::entry::Entry;
+use seedbed_runner::registry::guests::GuestName;
 use seedbed_runner::scenario::{Arrivals, What};
 use seedbed_sim::distribution::DistributionSpec;
 

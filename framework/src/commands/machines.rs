@@ -4,7 +4,10 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use anyhow::Result;
-use seedbed_runner::run::{Experiment, FinishedRun, Job, Registry};
+use seedbed_runner::batch::Job;
+use seedbed_runner::batch::runs::FinishedRun;
+use seedbed_runner::experiment::Experiment;
+use seedbed_runner::registry::Registry;
 
 use super::Done;
 

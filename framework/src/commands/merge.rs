@@ -6,7 +6,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use seedbed_reports as reports;
-use seedbed_runner::run::{COPY, Experiment, Registry, Request, Runs, Seeds, Shard};
+use seedbed_runner::batch::runs::{Runs, Shard};
+use seedbed_runner::experiment::copy::COPY;
+use seedbed_runner::experiment::{Experiment, Request, Seeds};
+use seedbed_runner::registry::Registry;
 
 use super::folder;
 use super::results::{Filling, check_whole};
@@ -49,8 +52,8 @@ impl Merge {
         for (dir, part) in self.dirs.iter().zip(&parts) {
             check_alike(dir, part, &whole)?;
             let tables = reports::Experiment::read(dir)?;
-            let found = Runs::of_judged_tables(&tables, &reports::Verdicts::read(dir)?, &whole)
-                .map_err(anyhow::Error::msg);
+            let found =
+                Runs::of_tables(&tables, &reports::Verdicts::read(dir)?, &whole).map_err(anyhow::Error::msg);
             let found = found.with_context(|| format!("cannot merge {}", dir.display()))?;
             let (known, of_part) = reuse::known(&whole, dir, &Runs::default().missing(&whole, Shard::WHOLE));
             dependencies.push(of_part);
@@ -60,7 +63,7 @@ impl Merge {
         let mut filling = Filling::new(&whole, self.out.as_deref())?;
         for (dir, of_part) in self.dirs.iter().zip(dependencies) {
             whole.merge_data_of(dir).map_err(anyhow::Error::msg)?;
-            seedbed_runner::__private::adopt_dependencies(&whole, of_part, dir);
+            whole.adopt_dependencies(of_part, dir);
         }
         filling.add(runs.into_runs())?;
         filling.finish(&whole, 0, began.elapsed().max(Duration::from_nanos(1)))

@@ -10,11 +10,13 @@ pub mod hunt;
 mod interrupt;
 mod judge;
 mod list;
-pub(crate) mod machines;
+#[doc(hidden)]
+pub mod machines;
 mod merge;
 mod new;
 pub mod progress;
-pub(crate) mod repeated;
+#[doc(hidden)]
+pub mod repeated;
 mod replay;
 mod report;
 mod result_files;
@@ -23,19 +25,21 @@ mod reuse;
 pub mod run;
 mod schema;
 mod shard;
-pub(crate) mod unoptimised;
+#[doc(hidden)]
+pub mod unoptimised;
 
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use seedbed_runner::__private::quoted_program;
+use seedbed_runner::common::shell::quoted_program;
 use seedbed_runner::explain::RecordedRun;
 use seedbed_runner::format::Report;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 pub(crate) use self::repeated::hash_program;
-use crate::Cli;
+/// What a command gets. It is the same type in all packages.
+pub use crate::Cli;
 use crate::embedding::Embedding;
 
 /// Subcommands that a crate adds to the program: an enum that derives [`Subcommand`]. See [`Cli::commands`].

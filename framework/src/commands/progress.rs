@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
-use seedbed_runner::__private::StreamProgress;
+use seedbed_runner::registry::streams::StreamProgress;
 
 use crate::embedding::Embedding;
 

@@ -8,7 +8,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use seedbed_runner::run::{Experiment, Point};
+use seedbed_runner::experiment::{Experiment, Point};
 use seedbed_sort::ColdSort;
 use serde_json::Value;
 

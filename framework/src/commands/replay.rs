@@ -8,11 +8,19 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail};
 use clap::{ArgGroup, Args};
 use seedbed_reports::Drawing;
-use seedbed_runner::__private::{RawFolder, SyscallLog, replay_with_tables, void_if_overloaded};
-use seedbed_runner::run::{
-    ARBITRARY, Engine, Experiment, Point, Registry, Replay as Repeat, Request, RunGuarantee, RunOutcome,
-    Scratch, Seeds, panics, read_faults, replay,
-};
+use seedbed_runner::batch::ARBITRARY;
+use seedbed_runner::batch::overload::void_if_overloaded;
+use seedbed_runner::batch::supervise::{Replay as Repeat, replay};
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::event_log::SyscallLog;
+use seedbed_runner::common::panics;
+use seedbed_runner::common::raw_folder::RawFolder;
+use seedbed_runner::common::run_failure::RunGuarantee;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::common::scratch::Scratch;
+use seedbed_runner::experiment::{Experiment, Point, Request, Seeds};
+use seedbed_runner::plan::faults::read_faults;
+use seedbed_runner::registry::Registry;
 use seedbed_sim::fault::{Action, Timed};
 
 use super::repeated::earlier;
@@ -182,8 +190,9 @@ impl Replay {
             (Some(outcome), _) => (outcome, Ok(())),
             (None, Some(raw)) if is_real => (run_real(point, seed, raw)?, Ok(())),
             (None, _) => {
-                let how = Repeat { faults, audit: self.audit, log };
-                replay_with_tables(point, seed, how, raw.clone(), syscalls.clone())
+                let how =
+                    Repeat { faults, audit: self.audit, log, raw: raw.clone(), syscalls: syscalls.clone() };
+                replay(point, seed, how)
             }
         };
         match written {

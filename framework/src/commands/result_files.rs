@@ -4,9 +4,9 @@ use std::io::{ErrorKind, Write, stderr};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use seedbed_reports::__private::{REPORT_FILES, RESULT_TABLES, pieces_in};
-use seedbed_runner::__private::FOLDER_OF_COPIES;
-use seedbed_runner::run::COPY;
+use seedbed_reports::folder::{REPORT_FILES, RESULT_TABLES};
+use seedbed_reports::pieces::pieces_in;
+use seedbed_runner::experiment::copy::{COPY, FOLDER as FOLDER_OF_COPIES};
 
 use super::folder;
 use super::repeated::EXPERIMENT;

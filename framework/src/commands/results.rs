@@ -11,12 +11,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use seedbed_reports as reports;
-use seedbed_runner::__private::{
-    adopt_dependencies, append_to_journal, create_journal, default_notes, dependencies_in_journal,
-    dependencies_of, digest_mismatch_warning, full_run_arguments, note_on_idle_timers, track_data_for_reuse,
-    unreproduced_bug_note, why_never_reused,
-};
-use seedbed_runner::run::{Experiment, FinishedRun, Journal, JudgedResults, Results, Runs, Shard, Tally};
+use seedbed_runner::batch::journal::Journal;
+use seedbed_runner::batch::reuse::{append_to_journal, create_journal, dependencies_in_journal};
+use seedbed_runner::batch::runs::{FinishedRun, Runs, Shard};
+use seedbed_runner::batch::spot_check::digest_mismatch_warning;
+use seedbed_runner::batch::verdicts::unreproduced_bug_note;
+use seedbed_runner::batch::{Results, Tally};
+use seedbed_runner::experiment::Experiment;
 
 use super::folder::{self, Folder, RESULTS};
 use super::repeated::{EXPERIMENT, build_name, experiment_name};
@@ -81,7 +82,7 @@ impl Filling {
         if let Some(reuse) = &mut reuse {
             reuse.spot_check(experiment);
             is_update = reuse.is_at(&dir) && prepare_update(experiment, &name, reuse, &dir, has_until)?;
-            track_data_for_reuse(experiment, &dir, is_update).map_err(anyhow::Error::msg)?;
+            experiment.track_data_for_reuse(&dir, is_update).map_err(anyhow::Error::msg)?;
             reuse.hand_over_dependencies(experiment);
         } else {
             experiment.keep_data_in(&dir).map_err(anyhow::Error::msg)?;
@@ -157,7 +158,7 @@ impl Filling {
             }
             let cannot = || format!("cannot resume the runs in {}", journal.display());
             let dependencies = dependencies_in_journal(&std::fs::read(&journal).with_context(cannot)?);
-            adopt_dependencies(experiment, dependencies, &dir);
+            experiment.adopt_dependencies(dependencies, &dir);
             let (journal, runs) = Journal::resume(&journal).with_context(cannot)?;
             if runs.is_empty() {
                 // Its first note comes only with its first run.
@@ -169,12 +170,12 @@ impl Filling {
             return self.join_seeds(experiment);
         }
         let tables = reports::Experiment::read(&dir)?;
-        self.runs = Runs::of_judged_tables(&tables, &reports::Verdicts::read(&dir)?, experiment)
+        self.runs = Runs::of_tables(&tables, &reports::Verdicts::read(&dir)?, experiment)
             .map_err(anyhow::Error::msg)?;
         self.join_seeds(experiment)?;
         let (known, dependencies) =
             reuse::known(experiment, &dir, &Runs::default().missing(experiment, Shard::WHOLE));
-        adopt_dependencies(experiment, dependencies, &dir);
+        experiment.adopt_dependencies(dependencies, &dir);
         let of_tables = std::mem::take(&mut self.runs).into_runs();
         self.add(known.into_iter().chain(of_tables).collect())?;
         self.runs.forget_stalled(experiment);
@@ -284,7 +285,7 @@ impl Filling {
         // What is not in the journal is still in memory.
         close(journal);
         let note = if is_part { None } else { unreproduced_bug_note(experiment, &runs) };
-        let idle_timers = note_on_idle_timers(&runs);
+        let idle_timers = runs.note_on_idle_timers();
         let data = experiment.finish_data().map_err(anyhow::Error::msg)?;
         if let Some(warning) =
             digest_mismatch_warning(experiment, &runs, |dir| folder::check_model(dir).is_ok())
@@ -297,10 +298,9 @@ impl Filling {
             "checks": checks,
             reuse::SEAL: reuse::keep(experiment, &mut runs, folder.path())?,
             reuse::HAS_UNTIL: has_until,
-            reuse::OBSERVED: dependencies_of(experiment).observations,
+            reuse::OBSERVED: experiment.dependencies().observations,
         });
-        let JudgedResults { results: Results { mut tables, tally }, verdicts, stalled_runs, .. } =
-            runs.judged_results(experiment);
+        let Results { mut tables, tally, verdicts, stalled_runs } = runs.results(experiment);
         tables.about.extend(data.into_iter().map(reports::About::input));
         let path = folder.path();
         tables
@@ -328,12 +328,12 @@ impl Filling {
         FINISHED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.into());
         if !is_part {
             print(&marked(&rendered.terminal(folder::width())))?;
-            if let Some(arguments) = full_run_arguments(experiment)
+            if let Some(arguments) = experiment.full_run_arguments()
                 && let Some(program) = unoptimised::program_in_release()
             {
                 print(&format!("It runs much faster after a longer build:\n  {program} {arguments}\n"))?;
             }
-            for note in default_notes(experiment).iter().copied().chain(idle_timers.as_deref()) {
+            for note in experiment.default_notes().iter().copied().chain(idle_timers.as_deref()) {
                 print(&format!("note: {note}\n"))?;
             }
         }
@@ -380,7 +380,7 @@ fn prepare_update(
         return Ok(false);
     }
     let is_same_command = Journal::experiment(&journal).is_some_and(|known| known == asked(experiment, name));
-    if is_same_command && why_never_reused(experiment).is_some() && experiment.check_data_of(dir).is_ok() {
+    if is_same_command && experiment.why_never_reused().is_some() && experiment.check_data_of(dir).is_ok() {
         return Ok(false);
     }
     if has_until && let Some(last) = reuse.last_seed(experiment) {

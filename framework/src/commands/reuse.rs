@@ -5,10 +5,14 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use seedbed_runner::__private::{
-    CachedRuns, Dependencies, SpotCheck, Update, adopt_dependencies, spot_check, why_never_reused,
-};
-use seedbed_runner::run::{Experiment, FinishedRun, Job, Journal, Runs, Shard};
+use seedbed_runner::batch::Job;
+use seedbed_runner::batch::journal::Journal;
+use seedbed_runner::batch::reuse::CachedRuns;
+use seedbed_runner::batch::runs::{FinishedRun, Runs, Shard};
+use seedbed_runner::batch::spot_check::{SpotCheck, spot_check};
+use seedbed_runner::batch::workers::dependencies::Dependencies;
+use seedbed_runner::experiment::Experiment;
+use seedbed_runner::experiment::copy::Update;
 
 use super::repeated::build_name;
 use super::results::JOURNAL;
@@ -44,7 +48,7 @@ impl Write for Sealing {
 
 /// Writes the runs into [`NEW_FILE`], and returns their seal. The file needs no sync: a damaged one does not match its seal.
 pub(super) fn keep(experiment: &Experiment, runs: &mut Runs, dir: &Path) -> Result<Option<String>> {
-    if why_never_reused(experiment).is_some() {
+    if experiment.why_never_reused().is_some() {
         return Ok(None);
     }
     let path = dir.join(NEW_FILE);
@@ -67,7 +71,7 @@ pub(super) fn replace_cache(dir: &Path) -> Result<()> {
 
 /// The runs of a folder's finished results, or why the experiment can use none of them.
 fn read_cache(experiment: &Experiment, dir: &Path) -> Result<CachedRuns, String> {
-    if let Some(reason) = why_never_reused(experiment) {
+    if let Some(reason) = experiment.why_never_reused() {
         return Err(reason.into());
     }
     if !dir.join("runs.csv").is_file() {
@@ -142,7 +146,7 @@ impl Reuse {
             taken: 0,
             is_told: false,
         };
-        let may_be_reused = why_never_reused(experiment).is_none();
+        let may_be_reused = experiment.why_never_reused().is_none();
         let build = if may_be_reused { build_name(experiment) } else { None };
         for path in [dir.join(JOURNAL)].into_iter().chain(older_journals(&dir)) {
             let bytes = std::fs::read(&path).unwrap_or_default();
@@ -193,7 +197,7 @@ impl Reuse {
     /// Gives the experiment's result folder the dependencies of the runs that it may take.
     pub(super) fn hand_over_dependencies(&mut self, experiment: &Experiment) {
         for kept in self.sources.iter_mut().filter(|kept| kept.last_seed().is_some()) {
-            adopt_dependencies(experiment, std::mem::take(&mut kept.dependencies), &self.dir);
+            experiment.adopt_dependencies(std::mem::take(&mut kept.dependencies), &self.dir);
         }
     }
 

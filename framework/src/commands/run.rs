@@ -7,12 +7,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use seedbed_contract::settings::Value;
-use seedbed_runner::__private::load_for_machines;
-use seedbed_runner::run::executor::{Executor, Remote};
-use seedbed_runner::run::run_some_real;
-use seedbed_runner::run::{
-    Engine, Experiment, FinishedRun, Job, Precision, RUNS_MAX, Request, Scratch, Seeds, Shard, run_some,
-};
+use seedbed_runner::batch::precision::{Precision, precision_remarks};
+use seedbed_runner::batch::runs::{FinishedRun, Shard};
+use seedbed_runner::batch::workers::executor::{Executor, Remote};
+use seedbed_runner::batch::{Job, run_some, run_some_real};
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::scratch::Scratch;
+use seedbed_runner::experiment::machines::load_for_machines;
+use seedbed_runner::experiment::{Experiment, RUNS_MAX, Request, Seeds};
 
 use super::interrupt::Running;
 use super::machines::Machines;
@@ -330,7 +332,7 @@ impl Run {
         let seeds = experiment.seeds.end - experiment.seeds.start;
         let next = Precision::next(seeds);
         let points = experiment.points.len();
-        for remark in seedbed_runner::__private::precision_remarks(precision, &filling.runs, experiment) {
+        for remark in precision_remarks(precision, &filling.runs, experiment) {
             let _ = writeln!(stderr(), "{}: {remark}", experiment.name());
         }
         if open == 0 {

@@ -3,8 +3,9 @@
 use clap::Args;
 use seedbed_contract::settings::{Choice, Field, Fields, Setting, Shape};
 use seedbed_runner::format::json_schema;
-use seedbed_runner::run::{Entry, Registry};
-use seedbed_runner::scenario::{PolicySpec, ScenarioFile};
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::entry::Entry;
+use seedbed_runner::scenario::{PolicySpec, Scenario};
 
 use super::{Done, Verdict, print};
 
@@ -24,7 +25,7 @@ impl Schema {
 
 /// The scenario's shape, with what only the protocols know.
 fn shape(registry: &Registry) -> Shape {
-    let mut shape = ScenarioFile::shape();
+    let mut shape = Scenario::shape();
     let Shape::Table(fields) = &mut shape else { return shape };
     if let Some(field) = fields.find_mut("params") {
         field.shape = Shape::Table(params(registry));
@@ -98,7 +99,7 @@ fn own_table(name: &str, entry: &dyn Entry) -> Field {
 }
 
 fn optional(name: &str, about: String, shape: Shape) -> Field {
-    Field { name: name.into(), aliases: Vec::new(), about, shape, required: false, default: None }
+    Field { name: name.into(), about, shape, required: false, default: None }
 }
 
 /// Adds a key that other protocols may have, too, and mean in their own way.

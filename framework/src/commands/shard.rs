@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use seedbed_runner::run::Shard;
+use seedbed_runner::batch::runs::Shard;
 
 /// Where batch systems tell which task of a job this is: Slurm, and Kubernetes with indexed jobs.
 const NUMBERS: [&str; 2] = ["SLURM_ARRAY_TASK_ID", "JOB_COMPLETION_INDEX"];

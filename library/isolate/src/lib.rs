@@ -24,8 +24,8 @@ use std::path::Path;
 
 pub use ambient::{Idle, take_idle, wake_when_idle};
 use seedbed_library::opaque::Program;
-use seedbed_library::scenarios::run::Registry;
 use seedbed_library::{Check, Library};
+use seedbed_runner::registry::Registry;
 
 /// A library whose lives run on threads of their own, with simulated clocks and random bytes. It need not be `Send`.
 #[must_use]

@@ -5,7 +5,7 @@ use std::thread::JoinHandle;
 
 use seedbed_library::library::Io;
 use seedbed_library::opaque::{Call, Instance, Maker, Oracle};
-use seedbed_library::scenarios::run::panics;
+use seedbed_runner::common::panics;
 
 use crate::ambient;
 

@@ -10,8 +10,8 @@ use seedbed_contract::{
 };
 use seedbed_library::library::Description;
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker, Opaque};
-use seedbed_runner::run::Nature;
-use seedbed_runner::run::maelstrom::with_history;
+use seedbed_runner::common::description::Nature;
+use seedbed_runner::workload::maelstrom::with_history;
 
 use crate::launch::Launch;
 use crate::logs::Logs;

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use seedbed_contract::NodeId;
-use seedbed_runner::__private::create_temporary_folder;
+use seedbed_runner::common::scratch::create_temporary_folder;
 
 use crate::process::Guardian;
 

@@ -10,7 +10,7 @@ use std::sync::{Mutex, PoisonError};
 use seedbed_contract::Duration;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{Problem, Span, Spanned};
-use seedbed_runner::run::programs::locate;
+use seedbed_runner::registry::programs::locate;
 
 use crate::definition::{Pace, Params};
 
@@ -120,7 +120,7 @@ fn shown(path: &Path) -> String {
     let below = std::env::current_dir()
         .ok()
         .and_then(|here| Some(Path::new(".").join(path.strip_prefix(here).ok()?)));
-    seedbed_runner::run::quoted(&below.as_deref().unwrap_or(path).to_string_lossy())
+    seedbed_runner::common::shell::quoted(&below.as_deref().unwrap_or(path).to_string_lossy())
 }
 
 /// The file that a shell would run for a name without a slash.

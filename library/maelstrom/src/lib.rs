@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 pub use command::Command;
 use seedbed_library::opaque::Program;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use self::definition::Programs;
 use self::logs::Logs;
@@ -34,7 +34,7 @@ pub const PROTOCOL: &str = "program";
 pub fn register(registry: Registry) -> Registry {
     Program::new(Arc::new(Servers::default())).add_to(
         register_with(registry, None),
-        seedbed_runner::run::servers::PROTOCOL,
+        seedbed_runner::registry::servers::PROTOCOL,
         None,
     )
 }

@@ -1,7 +1,7 @@
 //! Carries the system calls of traced programs to the event log, for `seedbed replay --syscalls`.
 
-use seedbed_runner::__private::{log_syscall, logs_syscalls};
-use seedbed_tracer::__private::CallLog;
+use seedbed_runner::common::run_context::{log_syscall, logs_syscalls};
+use seedbed_tracer::calls::CallLog;
 
 /// `None` unless the run on this thread logs system calls.
 pub(crate) fn log() -> Option<CallLog> {

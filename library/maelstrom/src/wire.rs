@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use seedbed_contract::NodeId;
 use seedbed_library::library::Data;
-use seedbed_runner::run::maelstrom::SERVICES;
+use seedbed_runner::workload::maelstrom::SERVICES;
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;

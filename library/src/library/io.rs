@@ -96,23 +96,12 @@ pub struct Io {
     pub(crate) shown: Shown,
 }
 
-/// What the step has asked for so far.
-#[must_use]
-pub fn requests(io: &Io) -> &[Request] {
-    &io.requests
-}
-
-/// The name of a timer, without its number.
-#[must_use]
-pub const fn timer_name(timer: Timer) -> &'static str {
-    timer.name.as_str()
-}
-
-/// Counts one occasion on which a check could have failed.
-pub fn count_case(io: &mut Io, check: &'static str) {
-    match io.shown.cases.iter_mut().find(|(name, _)| *name == check) {
-        Some((_, count)) => *count += 1,
-        None => io.shown.cases.push((check, 1)),
+impl Timer {
+    /// The name of a timer, without its number.
+    #[must_use]
+    #[doc(hidden)]
+    pub const fn as_str(self) -> &'static str {
+        self.name.as_str()
     }
 }
 
@@ -216,6 +205,22 @@ impl Io {
     pub fn halt(&mut self, reason: &str) {
         self.requests.push(Request::Halt(reason.into()));
     }
+
+    /// Counts one occasion on which a check could have failed.
+    #[doc(hidden)]
+    pub fn count_case(&mut self, check: &'static str) {
+        match self.shown.cases.iter_mut().find(|(name, _)| *name == check) {
+            Some((_, count)) => *count += 1,
+            None => self.shown.cases.push((check, 1)),
+        }
+    }
+
+    /// What the step has asked for so far.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn requests(&self) -> &[Request] {
+        &self.requests
+    }
 }
 
 /// Random draws. They are not fit for keys and tokens.
@@ -306,7 +311,7 @@ impl Io {
     #[track_caller]
     pub fn assert(&mut self, check: &'static str, holds: bool, why: impl FnOnce() -> String) {
         self.expect(check);
-        count_case(self, check);
+        self.count_case(check);
         if !holds {
             self.requests.push(Request::Notify(Notice::Violates { check: Name(check), why: why() }));
         }

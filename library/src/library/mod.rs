@@ -118,7 +118,7 @@ pub enum Event {
 /// If the value's `Serialize` fails.
 #[track_caller]
 pub fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_allocvec(value).expect("the value can be encoded")
+    postcard::to_vec(value).expect("the value can be encoded")
 }
 
 /// The value of bytes from [`encode`]. `None` if they are not of this type.

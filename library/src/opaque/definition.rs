@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::RequestKind;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::raw::RawWriter;
+use seedbed_contract::request_kind::RequestKind;
 use seedbed_contract::settings::{Node, Problems, Shape, Value};
 use seedbed_contract::{Check, Dice, Directions, Metric, NodeId, SystemInput, SystemOutput, Time, Turn};
-use seedbed_runner::run::Nature;
+use seedbed_runner::common::description::Nature;
 use seedbed_runner::scenario::{ClassSpec, Scenario};
 
 use super::{Instance, Onlooker, Opaque};
@@ -55,7 +55,7 @@ pub trait Definition: Send + Sync + 'static {
 
     /// The kind of algorithm that it is, if Seedbed supplies its workload and its checks.
     #[doc(hidden)]
-    fn base(&self) -> Option<seedbed_contract::__private::Base> {
+    fn base(&self) -> Option<seedbed_contract::declarations::Base> {
         None
     }
 
@@ -101,7 +101,7 @@ pub trait Definition: Send + Sync + 'static {
         None
     }
 
-    /// See [`of_scenario`](seedbed_runner::run::Description::of_scenario).
+    /// See [`of_scenario`](seedbed_runner::common::description::Description::of_scenario).
     ///
     /// # Errors
     /// All that it has against the scenario.
@@ -115,12 +115,12 @@ pub trait Definition: Send + Sync + 'static {
         Ok(None)
     }
 
-    /// See [`client_nodes`](seedbed_runner::run::Description::client_nodes).
+    /// See [`client_nodes`](seedbed_runner::common::description::Description::client_nodes).
     fn client_nodes(&self) -> Vec<NodeId> {
         Vec::new()
     }
 
-    /// See [`around_run`](seedbed_runner::run::Description::around_run).
+    /// See [`around_run`](seedbed_runner::common::description::Description::around_run).
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         let _ = seed;
         run();

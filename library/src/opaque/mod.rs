@@ -13,7 +13,8 @@ mod definition;
 mod instance;
 mod node;
 mod of_library;
-pub(crate) mod onlooker;
+#[doc(hidden)]
+pub mod onlooker;
 mod program;
 mod questions;
 mod request;

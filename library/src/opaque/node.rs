@@ -11,7 +11,7 @@ use seedbed_contract::{
     Answer, Context, Dice, Duration, Input, InputOf, NodeId, Protocol, Store, Subject, SystemInput,
     SystemOutput, Time, Turn,
 };
-use seedbed_runner::run::Nature;
+use seedbed_runner::common::description::Nature;
 use serde::{Serialize, Serializer};
 
 use super::onlooker::OpaqueProbe;

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::hash::Hasher;
 
-use seedbed_contract::__private::{NO_TWO_LEASES, TERMS_NEVER_GO_BACK};
+use seedbed_contract::leadership::conditions::{NO_TWO_LEASES, TERMS_NEVER_GO_BACK};
 use seedbed_contract::ready::{
     AGREEMENT, LINEARIZABLE, NO_GAPS, ONE_LEADER_PER_TERM, SAME_ENTRIES, STORED_BY_MAJORITY,
 };
 use seedbed_contract::{
     Check, Findings, NodeId, Observation, Probe, RunEvent, Time, View, unknown_condition,
 };
-use seedbed_runner::__private::note_uncounted;
+use seedbed_runner::common::remarks::note_uncounted;
 use serde::{Deserialize, Serialize};
 
 use super::node::Config;

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::{NO_TWO_LEASES, TERMS_NEVER_GO_BACK};
 use seedbed_contract::distribution::Files;
+use seedbed_contract::leadership::conditions::{NO_TWO_LEASES, TERMS_NEVER_GO_BACK};
 use seedbed_contract::ready::{ANSWERED, CONVERGED, PROGRESS, fingerprint};
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Value};
 use seedbed_contract::{Check, Declarations, Directions, FaultKind, Metric, NodeId};
-use seedbed_runner::__private::{BETWEEN_CHANGES, EXITED, STARTED};
-use seedbed_runner::run::driver::Driver;
-use seedbed_runner::run::{self, ProgramEvent, Registry};
+use seedbed_runner::common::description::{self, Nature};
+use seedbed_runner::common::program_event::{BETWEEN_CHANGES, EXITED, ProgramEvent, STARTED};
+use seedbed_runner::execution::driver::Driver;
+use seedbed_runner::registry::Registry;
 use seedbed_runner::scenario::{ClassSpec, Scenario};
 
 use super::node::Config;
@@ -118,7 +119,7 @@ impl Registered {
     }
 }
 
-impl run::Description<Opaque> for Registered {
+impl description::Description<Opaque> for Registered {
     fn about(&self) -> &'static str {
         self.definition.description().about
     }
@@ -157,14 +158,14 @@ impl run::Description<Opaque> for Registered {
         declarations.has_rising_terms = checks.contains(&TERMS_NEVER_GO_BACK);
         declarations.request_kinds = self.definition.request_kinds();
         declarations.base = self.definition.base();
-        if declarations.base == Some(seedbed_contract::__private::Base::Sync) {
+        if declarations.base == Some(seedbed_contract::declarations::Base::Sync) {
             declarations.retries.must_not_repeat = |command| command.kind() != "get";
             declarations.retries.is_definite_failure =
                 |reply| !matches!(reply, crate::library::Reply::Unknown);
         }
         declarations.encoding = self.definition.language();
-        declarations.has_own_commands = |mix| mix.downcast_ref().is_some_and(Mix::has_users_own_commands);
-        declarations.keys_per_read = |mix| mix.downcast_ref().map_or(1, Mix::keys_per_read);
+        declarations.has_own_commands = Mix::has_users_own_commands;
+        declarations.keys_per_read = Mix::keys_per_read;
         // The encoding of a node is only a fingerprint.
         declarations.footprint = |_, _| None;
         declarations
@@ -210,7 +211,7 @@ impl run::Description<Opaque> for Registered {
     fn accepts(&self, command: &Command) -> Result<(), String> {
         self.definition.language().map_or_else(|| command.check_for_library(), |_| Ok(()))
     }
-    fn nature(&self, config: &Config) -> run::Nature {
+    fn nature(&self, config: &Config) -> Nature {
         config.program.configured.nature()
     }
     fn of_scenario(
@@ -218,7 +219,7 @@ impl run::Description<Opaque> for Registered {
         scenario: &Scenario,
         params: &Node,
         files: &dyn Files,
-    ) -> Result<Option<Arc<dyn run::Description<Opaque>>>, Problems> {
+    ) -> Result<Option<Arc<dyn description::Description<Opaque>>>, Problems> {
         let special = self.definition.of_scenario(scenario, params, files)?;
         Ok(special.map(|definition| Arc::new(Self { definition, printers: self.printers }) as _))
     }

@@ -4,7 +4,7 @@
 //! are kept with the inputs.
 
 use seedbed_contract::{Context, Dice, Duration, Random};
-use seedbed_runner::run::panics::caught;
+use seedbed_runner::common::panics::caught;
 
 use super::Opaque;
 

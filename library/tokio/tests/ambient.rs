@@ -9,8 +9,12 @@ use std::time::{Instant, SystemTime};
 
 use seedbed_library::library::*;
 use seedbed_library::opaque::{Program, check_deployment};
-use seedbed_library::scenarios::format::Document;
-use seedbed_library::scenarios::run::{Experiment, Options, Registry, Request, RunOutcome, Source};
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::format::Document;
+use seedbed_runner::registry::Registry;
 use seedbed_tokio::{AsyncIo, AsyncLibrary};
 
 const TOLD: Description =

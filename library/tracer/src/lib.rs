@@ -22,15 +22,15 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod bells;
-mod calls;
+pub mod calls;
 mod clock;
 mod disk;
 mod failure;
 mod filter;
 mod image;
-mod machine;
+pub mod machine;
 mod meters;
-mod net;
+pub mod net;
 mod refusal;
 mod scheduler;
 #[expect(unsafe_code, reason = "ptrace, and the code between fork and exec, have no safe interface")]
@@ -51,20 +51,6 @@ pub use net::{Host, Network, Outgoing, Packet};
 pub use refusal::Refusal;
 use scheduler::Tracer;
 pub use system::cores::Pinned;
-
-/// For the other crates of this workspace only.
-#[doc(hidden)]
-pub mod __private {
-    pub use crate::calls::CallLog;
-    pub use crate::machine::{boot, is_virtual_id, log_calls_of_machine, omit_pauses};
-    pub use crate::meters::{take_writes, user_time};
-    pub use crate::net::{Detour, TcpStream, detours, make_loopback_private};
-
-    /// Sets the log for the system calls of a program.
-    pub fn log_calls_of_program(program: &mut crate::Traced, log: Option<CallLog>) {
-        program.0.call_log = log;
-    }
-}
 
 /// The clocks of a program, in nanoseconds.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -119,6 +105,11 @@ impl Traced {
     /// If the program cannot be started, or the system forbids tracing.
     pub fn start(command: Command, seed: u64, limits: Limits) -> Result<Self, Failure> {
         Tracer::start(command, seed, limits, false).map(Self)
+    }
+
+    /// Sets the log for its system calls.
+    pub fn log_calls(&mut self, log: Option<calls::CallLog>) {
+        self.0.call_log = log;
     }
 
     /// Adds bytes to its standard input.

@@ -275,32 +275,32 @@ impl Machine {
     pub fn sockets(&self) -> Vec<String> {
         self.net().describe()
     }
-}
 
-/// The power of a machine comes on. Its steady clock may show less than before. The random bits make its boot ID.
-///
-/// # Errors
-/// If the files that tell of the boot cannot be written.
-pub fn boot(machine: &mut Machine, clocks: Clocks, bits: u64) -> io::Result<()> {
-    assert!(!machine.is_running());
-    machine.advance(clocks)?;
-    machine.idle.disk().note_boot(bits)
-}
+    /// The power of a machine comes on. Its steady clock may show less than before. The random bits make its boot ID.
+    ///
+    /// # Errors
+    /// If the files that tell of the boot cannot be written.
+    pub fn boot(&mut self, clocks: Clocks, bits: u64) -> io::Result<()> {
+        assert!(!self.is_running());
+        self.advance(clocks)?;
+        self.idle.disk().note_boot(bits)
+    }
 
-/// The program that runs on a machine will not stand still between two changes of files.
-pub fn omit_pauses(machine: &mut Machine) {
-    machine.program.iter_mut().for_each(|tracer| tracer.pauses.omit());
+    /// Sets the log for the system calls of the program that runs on a machine.
+    pub fn log_calls(&mut self, log: Option<CallLog>) {
+        self.program.iter_mut().for_each(|tracer| tracer.call_log = log);
+    }
+
+    /// The program that runs on a machine will not stand still between two changes of files.
+    pub fn omit_pauses(&mut self) {
+        self.program.iter_mut().for_each(|tracer| tracer.pauses.omit());
+    }
 }
 
 /// Whether a number is in the range of the process IDs that programs see, which are drawn anew for each start.
 #[must_use]
 pub const fn is_virtual_id(id: i32) -> bool {
     id >= crate::scheduler::VIRTUAL_IDS_FROM
-}
-
-/// Sets the log for the system calls of the program that runs on a machine.
-pub fn log_calls_of_machine(machine: &mut Machine, log: Option<CallLog>) {
-    machine.program.iter_mut().for_each(|tracer| tracer.call_log = log);
 }
 
 impl std::fmt::Debug for Machine {

@@ -11,7 +11,7 @@ use seedbed_core_documents::policy::{PeerPolicy, ReconcilePolicy};
 use seedbed_core_elections::policy::TimeoutPolicy;
 use seedbed_core_files::policy::{ChunkerPolicy, PlacementPolicy};
 use seedbed_core_tasks::policy::{BatchPolicy, NodePolicy, QueuePolicy, TrustPolicy, WorkflowPolicy};
-use seedbed_runner::run::guests::warn;
+use seedbed_runner::registry::guests::warn;
 use serde::Deserialize;
 
 use super::object::PythonPolicy;

@@ -6,7 +6,7 @@ use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyString, PyTuple};
 use seedbed_contract::policy::{Context, KindOf, Object};
-use seedbed_runner::run::panics::Panic;
+use seedbed_runner::common::panics::Panic;
 
 use super::call::lend;
 use super::class::Setup;

@@ -4,7 +4,6 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyBytes, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, PySet, PyString, PyTuple};
 use pyo3::{IntoPyObjectExt, intern};
-use seedbed_core_crdt::__private::ids_from_bytes;
 
 use super::layouts::{Layouts, MemberName, ReadField};
 use super::texts::recent_text;
@@ -51,7 +50,10 @@ fn value<'py>(py: Python<'py>, reader: &mut Reader<'_>, depth: usize) -> PyResul
         Tag::Member => {
             member(py, &MemberName { class: valid(reader.text())?, member: valid(reader.text())? })?
         }
-        Tag::UpdateIds => UpdateIds(valid(reader.slice().and_then(ids_from_bytes))?).into_bound_py_any(py)?,
+        Tag::UpdateIds => {
+            UpdateIds(valid(reader.slice().and_then(seedbed_core_crdt::custom::UpdateIds::from_bytes))?)
+                .into_bound_py_any(py)?
+        }
         Tag::Label | Tag::Call | Tag::Answer => valid(None)?,
     })
 }

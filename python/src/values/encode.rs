@@ -6,7 +6,6 @@ use pyo3::exceptions::PyTypeError;
 use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyBytes, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, PySet, PyString, PyTuple};
-use seedbed_core_crdt::__private::ids_to_bytes;
 
 use super::layouts::{Layouts, RecordLayout};
 use super::{
@@ -192,7 +191,7 @@ impl<'py> Encoder<'py> {
         } else if let Ok(set) = value.cast_exact::<PyFrozenSet>() {
             self.set(Tag::FrozenSet, set.iter().collect())
         } else if let Ok(ids) = value.cast_exact::<UpdateIds>() {
-            write_tagged(&mut self.bytes, Tag::UpdateIds, &ids_to_bytes(&ids.get().0));
+            write_tagged(&mut self.bytes, Tag::UpdateIds, &ids.get().0.to_bytes());
             Ok(())
         } else if self.state.is_none() {
             self.by_layout(value)

@@ -4,10 +4,10 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use seedbed_real::__private::{
-    EmbeddedOptions, LogSink, NODE_FILE, create_cluster, set_private_reads, with_fixed_port,
+use seedbed_real::deploy::{
+    Address, EmbeddedOptions, Joiner, LogSink, NODE_FILE, Token, create_cluster, set_private_reads,
+    with_fixed_port,
 };
-use seedbed_real::deploy::{Address, Joiner, Token};
 
 use crate::supervisor::read_node_file;
 use crate::{Error, LogLevel, Node, System};

@@ -4,10 +4,10 @@ use std::io;
 use std::path::PathBuf;
 
 use seedbed_real::deploy::{AdmissionError, HomeError, ServeError};
-use seedbed_runtime::host::CommandError;
-use seedbed_runtime::http::HttpServerError;
-use seedbed_runtime::identity::JoinError;
-use seedbed_runtime::store::StoreError;
+use seedbed_transport::host::CommandError;
+use seedbed_transport::http::HttpServerError;
+use seedbed_transport::identity::JoinError;
+use seedbed_transport::store::StoreError;
 
 use crate::System;
 

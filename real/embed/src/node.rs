@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use seedbed_real::__private::EmbeddedOptions;
+use seedbed_real::deploy::EmbeddedOptions;
 
 use crate::supervisor::{self, KeepAlive, Life, Lives, Supervised};
 use crate::{Builder, Error, System};

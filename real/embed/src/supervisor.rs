@@ -10,11 +10,10 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
 use seedbed_contract::Protocol;
-use seedbed_real::__private::{Application, EmbeddedOptions, NodeKeys, serve_embedded};
-use seedbed_real::deploy::{NodeFile, NodePlan, Site};
+use seedbed_real::deploy::{Application, EmbeddedOptions, NodeFile, NodePlan, Site, serve_embedded};
 use seedbed_runner::format::Document;
-use seedbed_runtime::host::Handle;
-use seedbed_runtime::http::events::NodeView;
+use seedbed_transport::host::Handle;
+use seedbed_transport::http::events::NodeView;
 use tokio::sync::{oneshot, watch};
 
 use crate::{Error, System};
@@ -171,7 +170,6 @@ impl Application for Supervisor {
 pub(crate) fn read_node_file(file: &Path) -> Result<NodeFile, Error> {
     Document::load(file)
         .and_then(|document| document.read())
-        .map(|keys: NodeKeys| keys.file)
         .map_err(|report| Error::InvalidFile(report.to_string()))
 }
 

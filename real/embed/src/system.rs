@@ -2,8 +2,8 @@
 
 use std::any::Any;
 
-use seedbed_runner::run::Registry;
-use seedbed_runtime::http::HostedNode;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::http::HostedNode;
 
 /// What the nodes of a cluster run. Each system has a feature of its name.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

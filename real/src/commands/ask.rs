@@ -2,8 +2,8 @@
 
 use anyhow::Context;
 use clap::Args;
-use seedbed_runner::run::Registry;
-use seedbed_runtime::http::rest::escaped;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::http::rest::escaped;
 use serde_json::Value;
 
 use super::client::Endpoint;

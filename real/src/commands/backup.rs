@@ -4,12 +4,13 @@ use std::path::PathBuf;
 
 use clap::Args;
 use seedbed_contract as contract;
-use seedbed_runner::run::{Registry, quoted};
-use seedbed_runtime::http::Cloud;
+use seedbed_runner::common::shell::quoted;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::http::Cloud;
 
 use super::{Done, Verdict, print};
 use crate::deploy::CLUSTER_KEY_PARAMETER;
-use crate::deploy::{BackupError, backup, node_backup, restore_above};
+use crate::deploy::{BackupError, backup, node_backup, restore};
 
 /// Back up a running local cluster, or one node.
 ///
@@ -71,9 +72,8 @@ impl Backup {
 
 impl Restore {
     pub(super) fn execute(&self) -> Done {
-        let restored =
-            restore_above(&self.file, &self.dir, self.new_keys, self.version_floor.unwrap_or_default())
-                .map_err(told)?;
+        let restored = restore(&self.file, &self.dir, self.new_keys, self.version_floor.unwrap_or_default())
+            .map_err(told)?;
         let (info, dir) = (restored.info, self.dir.display());
         let mut text = format!("{dir}: {} of {}, as of {}\n", info.cluster, info.protocol, info.made);
         let program = super::program();

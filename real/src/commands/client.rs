@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use clap::Args;
-use seedbed_client::__private::HealthCheck;
 pub use seedbed_client::http::Method;
 use seedbed_client::http::blocking::{Body, Connections, Patience};
+use seedbed_client::http::liveness::HealthCheck;
 use seedbed_client::http::{Request, Response, Trust, Uri};
 use seedbed_client::retry::{Delivery, Failure};
 use seedbed_client::{Bytes, Error};
@@ -231,7 +231,7 @@ impl ClientError {
     }
 
     /// The same, as the last of several attempts of which an earlier one has an unknown outcome.
-    pub fn after_unknown_attempt(self) -> Self {
+    pub(crate) fn after_unknown_attempt(self) -> Self {
         let message =
             format!("an earlier attempt may have been carried out; at the last one, {}", self.message);
         Self { message, may_take_effect: true, ..self }

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use anyhow::bail;
 use clap::Args;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::up::{STOP, StatusPoller, home_of, told};
 use super::{Done, Verdict, print};

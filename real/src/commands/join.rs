@@ -5,11 +5,12 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
-use seedbed_runner::run::{Registry, quoted};
+use seedbed_runner::common::shell::quoted;
+use seedbed_runner::registry::Registry;
 
 use super::node::{Code, RunNode};
 use super::{Done, Verdict, print};
-use crate::deploy::additions::set_private_reads;
+use crate::deploy::open_reads::set_private_reads;
 use crate::deploy::{Address, Joiner, Token};
 
 /// Join a running cluster as a non-voter, and run the node.

@@ -1,7 +1,7 @@
 //! The commands for clusters, one file each, and what the commands of any service need to reach its nodes.
 
 mod ask;
-pub(crate) mod backoff;
+mod backoff;
 mod backup;
 mod calibrate;
 pub mod client;
@@ -22,6 +22,8 @@ mod token;
 pub(crate) mod up;
 mod whatif;
 
+#[doc(hidden)]
+pub use backoff::Backoff;
 use clap::Subcommand;
 pub use git::warn_of_git;
 pub use node::run_node;
@@ -33,7 +35,7 @@ pub use seedbed_framework::commands::{
 /// Adds the commands that need the real engine to a program.
 #[must_use]
 pub fn add_to(cli: Cli) -> Cli {
-    seedbed_framework::__private::with_machine_tools(cli, crate::machines::TOOLS)
+    cli.with_machine_tools(crate::machines::TOOLS)
         .commands::<Measuring>()
         .commands::<OfRecordings>()
         .commands::<OfClusters>()

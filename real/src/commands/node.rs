@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use seedbed_runner::run::Registry;
-use seedbed_runner::run::guests::GuestName;
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::guests::GuestName;
 
 use super::{Done, Verdict};
 use crate::deploy::{NodePlan, ServeError};

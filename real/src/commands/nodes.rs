@@ -4,7 +4,6 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::time::{Duration, Instant};
 
 use seedbed_client::http::Method;
-use seedbed_runtime::http::rest::escaped;
 use serde_json::Value;
 
 use super::backoff::Backoff;
@@ -126,13 +125,6 @@ impl Nodes {
     /// The address that was asked last.
     pub fn base(&self) -> &str {
         self.clients[self.turn].base()
-    }
-
-    /// The current version of the service `kv`. Only released programs use this: the commands of `kv` have their own function.
-    #[doc(hidden)]
-    pub fn version(&mut self, prefix: &str) -> Result<u64, ClientError> {
-        let page = self.get(&format!("/api/v1/kv?limit=1&prefix={}", escaped(prefix)))?;
-        Ok(page["version"].as_u64().unwrap_or_default())
     }
 
     /// What a stream says at its end.

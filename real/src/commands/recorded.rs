@@ -8,10 +8,10 @@ use anyhow::{Context, anyhow};
 use seedbed_contract::NodeId;
 use seedbed_framework::commands::RecordingTools;
 use seedbed_runner::explain::RecordedRun;
-use seedbed_runner::run::Registry;
-use seedbed_runner::run::guests::GuestName;
-use seedbed_runtime::__private::{has_removed_lives, is_cut_short};
-use seedbed_runtime::recording::{self, Matched, Messages, Recordings, ReplayReport};
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::guests::GuestName;
+use seedbed_transport::recording::bound::{has_removed_lives, is_cut_short};
+use seedbed_transport::recording::{self, Matched, Messages, Recordings, ReplayReport};
 
 use super::up::note;
 use super::{Done, Verdict, print};
@@ -103,7 +103,7 @@ fn replay_node(
     registry: &Registry,
 ) -> anyhow::Result<bool> {
     let about = recording::about(dir, node)?;
-    let lives = protocol(&about, registry)?.replay_with(dir, node, messages)?;
+    let lives = protocol(&about, registry)?.replay(dir, node, messages)?;
     let mut text = format!("{} node {} of {}\n", about.protocol, node.0, about.nodes);
     if has_removed_lives(dir, node) {
         text += "earlier lives: removed because of `record_max`\n";

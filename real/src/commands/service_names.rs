@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::client::Endpoint;
 

@@ -7,9 +7,9 @@ use clap::Args;
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 pub use seedbed_framework::commands::columns::aligned;
-use seedbed_runtime::http::verdict::{self, Level, Verdict as ClusterVerdict};
-use seedbed_runtime::http::{Cloud, Health};
 use seedbed_sort::ColdSort;
+use seedbed_transport::http::verdict::{self, Level, Verdict as ClusterVerdict};
+use seedbed_transport::http::{Cloud, Health};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

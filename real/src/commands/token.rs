@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::{Done, Verdict, print};
 use crate::deploy::NodePlan;
@@ -29,7 +29,7 @@ enum Action {
         #[arg(default_value = "NODE.toml")]
         file: PathBuf,
         /// How long the token is valid: from 1 second to 7 days.
-        #[arg(long, alias = "lasts", value_name = "TIME", default_value = "1h", value_parser = humantime::parse_duration)]
+        #[arg(long, value_name = "TIME", default_value = "1h", value_parser = humantime::parse_duration)]
         lifetime: std::time::Duration,
     },
 }

@@ -11,9 +11,13 @@ use seedbed_contract::{Duration, NodeId};
 use seedbed_framework::commands::folder::{RESULTS, free};
 use seedbed_framework::commands::hunt::duration;
 use seedbed_framework::commands::run::{JOBS_MAX, Run};
+use seedbed_runner::execution::past::Past;
+use seedbed_runner::experiment::copy::COPY;
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request, Seeds};
 use seedbed_runner::format::Document;
-use seedbed_runner::run::{COPY, Experiment, Past, Registry, Request, Seeds, Source};
-use seedbed_runtime::recording::Recordings;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::recording::Recordings;
 
 use super::{Done, assignment, program};
 

@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use seedbed_contract::NodeId;
 use seedbed_contract::settings::Value;
-use seedbed_runtime::identity::{
+use seedbed_transport::identity::{
     self, Configuration, JoinError, KeyFileError, LIFETIME_MAX, SecretKey, Token, TokenParseError, Welcome,
 };
 
-use super::additions::{OPEN_READS, OPEN_READS_MARK, PRIVATE_READS_MARK};
 use super::certificates::protect;
 use super::home::{HomeError, NODE_FILE};
+use super::open_reads::{OPEN_READS, OPEN_READS_MARK, PRIVATE_READS_MARK};
 use super::private_files::{create_secrets_folder, kept_key, kept_secret, make_folder, replace};
 use super::{Address, AddressError, Api, NodePlan, ports, written};
 

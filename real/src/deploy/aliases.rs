@@ -6,7 +6,7 @@
 use seedbed_contract::settings::{Node, Problem, Problems, Spanned};
 use seedbed_contract::users;
 use seedbed_runner::format::{Document, Report};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::ServiceTable;
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use std::{fs, io};
 
 use seedbed_contract::settings::{Problem, Problems, Spanned};
-use seedbed_runtime::__private::{has_expired, raise_file_limit};
-use seedbed_runtime::http::{Certificate, HttpServer, Inside, Settings, Token};
+use seedbed_transport::http::{Certificate, HttpServer, Inside, Settings, Token};
+use seedbed_transport::open_files::raise_file_limit;
 
 use super::log::Log;
 use super::site::extension_of;
@@ -59,7 +59,7 @@ pub(super) async fn settings(plan: &NodePlan) -> Result<Option<Settings>, ServeE
     settings.names.extend(api.hosts.iter().map(|host| host.value.clone()));
     settings.origins = api.origins.iter().map(|origin| origin.value.clone()).collect();
     // A proxy or a page would pass on the requests of other machines.
-    settings.has_open_reads = !plan.additions.private_reads && api.hosts.is_empty() && api.origins.is_empty();
+    settings.has_open_reads = !plan.file.private_reads && api.hosts.is_empty() && api.origins.is_empty();
     let token_file = api.token.as_ref().ok_or(ServeError::NoToken)?;
     settings = settings.with_token(token(&plan.path(token_file))?);
     if let (Some(cert), Some(key)) = (&api.cert, &api.key) {
@@ -158,7 +158,7 @@ pub(super) async fn renew(certificate: Certificate, log: Log) {
     loop {
         // The files may be on a disk that hangs.
         let reloading = certificate.clone();
-        let look = move || (reloading.reload(), has_expired(&reloading));
+        let look = move || (reloading.reload(), reloading.has_expired());
         let Ok((reloaded, is_expired)) = tokio::task::spawn_blocking(look).await else { return };
         match &reloaded {
             Ok(true) => log.info("the HTTP API has a new certificate"),

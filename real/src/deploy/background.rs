@@ -6,20 +6,20 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use seedbed_contract::{GaugeValue, Members, NodeId};
-use seedbed_runtime::__private::BenignFailure;
-use seedbed_runtime::agreement::agree;
-use seedbed_runtime::host::LifeHandle;
-use seedbed_runtime::http;
-use seedbed_runtime::http::events::NodeView;
-use seedbed_runtime::identity::{AcceptedConnection, Caller, ExchangeOutcome, RosterService};
-use seedbed_runtime::link::{Peers, ServiceVersions};
+use seedbed_transport::agreement::agree;
+use seedbed_transport::host::LifeHandle;
+use seedbed_transport::http;
+use seedbed_transport::http::events::NodeView;
+use seedbed_transport::identity::{AcceptedConnection, Caller, ExchangeOutcome, RosterService};
+use seedbed_transport::link::benign_failure::BenignFailure;
+use seedbed_transport::link::{Peers, ServiceVersions};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
 
 use super::Operations;
-use seedbed_contract::__private::LogLine;
 use seedbed_contract::Protocol;
-use seedbed_runtime::host::Handle;
+use seedbed_contract::declarations::LogLine;
+use seedbed_transport::host::Handle;
 
 use super::format::DataFormat;
 use super::log::Log;

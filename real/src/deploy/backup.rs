@@ -18,11 +18,11 @@ use seedbed_contract::Restore;
 use seedbed_contract::settings;
 use seedbed_contract::settings::Value;
 use seedbed_runner::format::{Document, Report};
-use seedbed_runner::run::Registry;
-use seedbed_runtime::__private::create_folder;
-use seedbed_runtime::store::StoreError;
-use seedbed_runtime::store::log as store;
-use seedbed_runtime::store::pack::{self, Pinned};
+use seedbed_runner::registry::Registry;
+use seedbed_transport::durable::create_folder;
+use seedbed_transport::store::StoreError;
+use seedbed_transport::store::log as store;
+use seedbed_transport::store::pack::{self, Pinned};
 
 use super::certificates::{AUTHORITY_KEY, CA_FILE, CERTIFICATE, CERTIFICATE_KEY};
 use super::home::{CLUSTER_KEY, NODE_FILE};
@@ -392,18 +392,12 @@ pub struct Restored {
 /// If the original cluster runs on this machine, or `new_keys` is set, the nodes get new keys and addresses, so that they do
 /// not mix with the original ones.
 ///
-/// # Errors
-/// If the file is not a backup, the folder is in use, or something cannot be written.
-pub fn restore(archive: &Path, folder: &Path, new_keys: bool) -> Result<Restored, BackupError> {
-    restore_above(archive, folder, new_keys, 0)
-}
-
-/// Like [`restore`]. If all voters are restored, their versions continue above the time in microseconds since 1970, and above
+/// If all voters are restored, their versions continue above the time in microseconds since 1970, and above
 /// `version_floor`, which counts up to [`Restore::FLOOR_MAX`].
 ///
 /// # Errors
-/// The same as for [`restore`].
-pub fn restore_above(
+/// If the file is not a backup, the folder is in use, or something cannot be written.
+pub(crate) fn restore(
     archive: &Path,
     folder: &Path,
     new_keys: bool,

@@ -8,9 +8,9 @@ use std::path::PathBuf;
 use seedbed_contract::settings::{Problem, Problems, Span, Value};
 use seedbed_contract::{NodeId, users};
 use seedbed_runner::format::NOWHERE;
-use seedbed_runner::run::Registry;
-use seedbed_runtime::identity::FIRST_JOINED;
-use seedbed_runtime::store::StoreError;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::identity::FIRST_JOINED;
+use seedbed_transport::store::StoreError;
 
 use super::home::voters;
 use super::operations::operations_of;

@@ -4,17 +4,16 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::settings;
-use seedbed_contract::settings::{Aliases, Node, Problem, Problems, Setting, Spanned, Table, Value};
+use seedbed_contract::settings::{Bytes, Node, Problem, Problems, Spanned, Table, Value};
 use seedbed_runner::format::{Document, Report};
 use seedbed_runner::library;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 use seedbed_runner::scenario::PolicySpec;
 use seedbed_sort::ColdSort;
 
-use super::additions::{Additions, ClusterKeys};
-use super::node::{NAMES_MAX, check_names};
+use super::node::{DEFAULT_LOG_MAX, LOG_SIZES, NAMES_MAX, RECORD_SIZES, check_names};
 use super::operations::operations_of;
-use super::placement::{self, Placement};
+use super::placement::{self, NodeTable, Placement};
 use super::programs::ClusterPrograms;
 use super::service::{self, ServiceTable};
 use super::{Api, Limits, LogLevel};
@@ -76,6 +75,17 @@ settings! {
         pub faults: bool = false;
         /// Log level of the nodes.
         pub log: LogLevel = LogLevel::Info;
+        /// If false, reads on loopback need no token, so every user of the machine can read all data. It has no effect with users,
+        /// `hosts` or `origins`.
+        pub private_reads: bool = true;
+        /// Maximum size of all recordings of a node. Default: no bound.
+        pub record_max: Option<Bytes> = None, in RECORD_SIZES;
+        /// Maximum size of the files `log` and `log.old` in the folder of a node, together.
+        pub log_max: Bytes = DEFAULT_LOG_MAX, in LOG_SIZES;
+        /// The machine of each node, in the order of their numbers. With these tables, `nodes` may be left out.
+        pub node: Vec<NodeTable> = Vec::new(), in 0..=NODES_MAX as usize;
+        /// The native programs that workers may run, by name.
+        pub program: Option<Node> = None;
     }
 }
 
@@ -100,7 +110,6 @@ const EPOCH_MAX: u64 = i64::MAX as u64;
 pub struct ClusterPlan {
     /// What it says.
     pub file: ClusterFile,
-    pub(super) additions: Additions,
     /// What it is called.
     pub name: String,
     /// The folder of the file.
@@ -121,8 +130,7 @@ fn document(path: &Path, registry: &Registry) -> Result<Document, Report> {
         _ => Document::load(path)?,
     };
     placement::count_nodes(&mut document)?;
-    let shapes = registry.entries().map(|(_, entry)| entry.params()).chain([ClusterKeys::shape()]);
-    Ok(document.with_aliases(Aliases::of(shapes)))
+    Ok(document)
 }
 
 fn stem(path: &Path) -> String {
@@ -149,9 +157,11 @@ impl ClusterPlan {
         let mut document = registry.accept_aliases(document(path, registry)?, sets)?;
         super::aliases::set(&mut document, sets, registry)?;
         super::policies::move_into_params(&mut document)?;
-        let programs = ClusterPrograms::take(&mut document)?;
+        let file: ClusterFile = document.read()?;
+        let programs = file.program.as_ref().map(ClusterPrograms::read).transpose();
+        let programs = programs.map_err(|problems| document.report(problems))?;
         let folder = std::path::absolute(path).unwrap_or_default().with_file_name("");
-        let loaded = super::code::load_for_cluster(&document.read::<ClusterKeys>()?.file, &folder, registry);
+        let loaded = super::code::load_for_cluster(&file, &folder, registry);
         loaded.map_err(|problem| document.report(problem.into()))?;
         let plan = Self { folder, programs, ..Self::read(document, &stem(path), registry)? };
         if let Some(programs) = &plan.programs {
@@ -164,13 +174,11 @@ impl ClusterPlan {
     pub(crate) fn name_in(path: &Path, registry: &Registry) -> Result<String, Report> {
         let mut document = document(path, registry)?;
         document.remove(PolicySpec::KEY);
-        document.remove(super::programs::KEY);
-        name(&document.read::<ClusterKeys>()?.file, &stem(path))
-            .map_err(|problem| document.report(problem.into()))
+        name(&document.read()?, &stem(path)).map_err(|problem| document.report(problem.into()))
     }
 
     fn read(document: Document, stem: &str, registry: &Registry) -> Result<Self, Report> {
-        let ClusterKeys { mut file, additions, node: tables } = document.read()?;
+        let mut file: ClusterFile = document.read()?;
         super::aliases::resolve(&mut file.protocol, &mut file.service, &document, registry);
         let mut problems = Problems::default();
         set_replicas(&mut file, registry);
@@ -185,18 +193,10 @@ impl ClusterPlan {
         check_names(&file.api_hosts, &file.api_origins, &mut problems);
         super::api::check_pair(file.api_cert.as_ref(), file.api_key.as_ref(), &mut problems);
         check_ports(&file, &mut problems);
-        let placements = placement::read(&file, &tables, &mut problems);
+        let placements = placement::read(&file, &mut problems);
         let name = name(&file, stem).map_err(|problem| problems.push(problem)).unwrap_or_default();
         match problems.is_empty() {
-            true => Ok(Self {
-                file,
-                additions,
-                name,
-                folder: PathBuf::new(),
-                programs: None,
-                placements,
-                document,
-            }),
+            true => Ok(Self { file, name, folder: PathBuf::new(), programs: None, placements, document }),
             false => Err(document.report(problems)),
         }
     }

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use seedbed_contract::settings::{Problem, Spanned};
 use seedbed_runner::format::Report;
-use seedbed_runner::run::Registry;
-use seedbed_runner::run::guests::GuestName;
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::guests::GuestName;
 
 use super::service::ServiceTable;
 use super::{ClusterFile, ClusterPlan, NodePlan};

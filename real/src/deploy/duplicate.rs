@@ -4,8 +4,7 @@
 //! and the other one stops.
 
 use seedbed_contract::NodeId;
-use seedbed_runtime::__private::address_of_copy;
-use seedbed_runtime::identity::RosterService;
+use seedbed_transport::identity::RosterService;
 
 use super::ServeError;
 use super::log::Log;
@@ -35,7 +34,7 @@ pub(super) fn logger(log: Log) -> impl Fn(NodeId, &str) + Send {
 pub(super) async fn log_earlier_copy(roster_service: RosterService, log: Log) {
     let mut changes = roster_service.roster().changes();
     loop {
-        if let Some(address) = address_of_copy(&roster_service) {
+        if let Some(address) = roster_service.address_of_copy() {
             log.warn(format_args!(
                 "another copy of this node's folder has run at {}. This one takes its place back, and lacks any writes that only \
                  that copy holds: keep that copy off",

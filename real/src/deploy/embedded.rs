@@ -8,7 +8,7 @@ use std::path::Path;
 use std::pin::Pin;
 use std::time::{Duration, Instant};
 
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 use tokio::sync::watch;
 
 pub use super::home::NODE_FILE;
@@ -18,10 +18,7 @@ pub use super::log::LogSink;
 use super::owner::Owner;
 use super::private_files::{create_secrets_folder, kept_key, kept_secret, replace};
 use super::serve::live;
-use super::{
-    Address, Api, HomeError, Limits, LogLevel, Member, NodeFile, NodePlan, ServeError, ServiceTable, Site,
-    ports,
-};
+use super::{Address, Api, HomeError, Member, NodeFile, NodePlan, ServeError, Site, ports};
 
 /// With two, a long step of the protocol delays no ping and no HTTP request.
 const WORKER_THREADS: usize = 2;
@@ -59,7 +56,7 @@ pub fn serve_embedded(
 ) -> Result<(), ServeError> {
     loop {
         let mut plan = NodePlan::load(file, registry)?;
-        plan.additions.private_reads |= options.private_reads;
+        plan.file.private_reads |= options.private_reads;
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(WORKER_THREADS)
             .thread_name("seedbed-worker")
@@ -95,23 +92,11 @@ pub fn create_cluster(folder: &Path, protocol: &str, listen: Address, api: Addre
     let keys = vec![key.public().to_string().into()];
     let mut api = Api { listen: Some(api), token: Some(TOKEN.into()), ..Api::default() };
     super::certificates::protect(folder, protocol, &mut api)?;
+    let member = Member { index: 0u32.into(), address: listen.clone(), keys, voter: true };
     let file = NodeFile {
-        cluster: protocol.to_owned().into(),
-        epoch: 1,
-        node: 0u32.into(),
-        name: None,
         protocol: protocol.to_owned().into(),
-        params: None,
-        service: ServiceTable::default(),
-        key: "key".into(),
-        data: "data".into(),
-        listen: listen.clone(),
         api,
-        member: vec![Member { index: 0u32.into(), address: listen, keys, voter: true }],
-        limits: Limits::default(),
-        record: None,
-        faults: false,
-        log: LogLevel::Info,
+        ..NodeFile::new(protocol, 0, listen, vec![member])
     };
     replace(&folder.join(NODE_FILE), file.document().as_bytes())
 }

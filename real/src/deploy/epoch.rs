@@ -4,8 +4,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use seedbed_runtime::__private::replace_file;
 use seedbed_sort::ColdSort;
+use seedbed_transport::durable::replace_file;
 
 use super::NodeFile;
 

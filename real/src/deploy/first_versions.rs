@@ -10,7 +10,7 @@
 use std::path::Path;
 use std::{fs, io};
 
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::private_files::replace;
 use super::{FormatError, HomeError, NodeFile};

@@ -1,7 +1,7 @@
 //! Deliberate bugs in the parameters of real nodes. They are allowed, for tests, and never go unnoticed.
 
 use seedbed_contract::settings::{Node, Value};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::NodePlan;
 
@@ -11,7 +11,7 @@ pub(super) const FLAW: &str = "flaw";
 impl NodePlan {
     /// A warning for each protocol or service of the node that runs with a deliberate bug.
     #[must_use]
-    pub fn flaw_warnings(&self, registry: &Registry) -> Vec<String> {
+    pub(crate) fn flaw_warnings(&self, registry: &Registry) -> Vec<String> {
         let warnings = self.file.protocols().filter_map(|run| {
             let planted = planted(&registry.params(run.protocol, run.params))?;
             Some(format!("{}: {}", run.name(), warning(&planted)))

@@ -23,10 +23,11 @@ use std::path::{Path, PathBuf};
 use seedbed_contract::NodeId;
 use seedbed_contract::settings::{Node, Problem, Problems, Table, Value};
 use seedbed_runner::format::Report;
-use seedbed_runner::run::{Entry, Registry};
-use seedbed_runtime::__private::note_background_error;
-use seedbed_runtime::identity::KeyFileError;
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::entry::Entry;
 use seedbed_sort::ColdSort;
+use seedbed_transport::background_errors::note_background_error;
+use seedbed_transport::identity::KeyFileError;
 
 use super::change::Change;
 use super::cluster_tls::ClusterTls;
@@ -71,7 +72,7 @@ pub enum HomeError {
     #[error(
         "the cluster is running already: node {index} is process {pid}; `{} down --dir {}` stops it",
         seedbed_framework::commands::program(),
-        seedbed_runner::run::quoted(&home.to_string_lossy())
+        seedbed_runner::common::shell::quoted(&home.to_string_lossy())
     )]
     Running {
         /// Which.
@@ -137,7 +138,7 @@ impl Home {
 
     /// The file with the token.
     #[must_use]
-    pub fn token_path(&self) -> PathBuf {
+    pub(crate) fn token_path(&self) -> PathBuf {
         self.path.join(TOKEN)
     }
 
@@ -251,7 +252,7 @@ impl Home {
     ///
     /// # Errors
     /// If one does.
-    pub fn refuse_running(&self) -> Result<(), HomeError> {
+    pub(crate) fn refuse_running(&self) -> Result<(), HomeError> {
         if let Some(index) = self.embedded()?.first() {
             let why = "this node runs inside an application: stop that first";
             return Err(failed(&self.folder(*index), io::Error::new(io::ErrorKind::ResourceBusy, why)));
@@ -279,7 +280,7 @@ impl Home {
     ///
     /// # Errors
     /// As for `settle`.
-    pub fn settle_warning(
+    pub(crate) fn settle_warning(
         &self,
         plan: &ClusterPlan,
         registry: &Registry,
@@ -357,10 +358,7 @@ impl Home {
                 super::record_first_versions(&node_folder.folder, &file, registry)?;
             }
             let head = "# Written by `seedbed up`, which overwrites this file at each start.\n";
-            replace(
-                &node_folder.node_path(),
-                format!("{head}{}", plan.additions.document(&file)).as_bytes(),
-            )?;
+            replace(&node_folder.node_path(), format!("{head}{}", file.document()).as_bytes())?;
             super::programs::write_programs(plan, &node_folder.folder)?;
         }
         Ok(node_folders)
@@ -507,7 +505,7 @@ impl Home {
 impl NodeFolder {
     /// The file that describes the node.
     #[must_use]
-    pub fn node_path(&self) -> PathBuf {
+    pub(crate) fn node_path(&self) -> PathBuf {
         self.folder.join(NODE_FILE)
     }
 
@@ -521,12 +519,12 @@ impl NodeFolder {
     ///
     /// # Errors
     /// If the system refuses.
-    pub fn note_process(&self, process: &Process) -> Result<(), HomeError> {
+    pub(crate) fn note_process(&self, process: &Process) -> Result<(), HomeError> {
         replace(&pid_path(&self.folder), format!("{process}\n").as_bytes())
     }
 
     /// The node's process is gone.
-    pub fn forget_process(&self) {
+    pub(crate) fn forget_process(&self) {
         forget_process(&self.folder);
     }
 }
@@ -585,27 +583,24 @@ fn node_file(
     tls: &ClusterTls,
 ) -> Result<NodeFile, HomeError> {
     let mut file = NodeFile {
-        cluster: plan.name.clone().into(),
         epoch: *plan.file.epoch,
-        node: node_folder.index.into(),
-        name: None,
         protocol: plan.file.protocol.value.clone().into(),
         params: plan.file.params.clone(),
         service: plan.file.service.clone(),
-        key: "key".into(),
-        data: "data".into(),
-        listen: node_folder.listen.clone(),
         api: Api {
             listen: Some(node_folder.api.clone()),
             s3,
             token: Some(format!("../{TOKEN}")),
             ..plan.api()
         },
-        member: members.to_vec(),
         limits: plan.file.limits.clone(),
         record: plan.file.record.then(|| "recording".into()),
         faults: plan.file.faults,
         log: plan.file.log,
+        private_reads: plan.file.private_reads,
+        record_max: plan.file.record_max,
+        log_max: plan.file.log_max,
+        ..NodeFile::new(&plan.name, node_folder.index, node_folder.listen.clone(), members.to_vec())
     };
     tls.name_given_certificate(&mut file.api);
     if let Some(placement) = plan.placements.get(node_folder.index as usize) {

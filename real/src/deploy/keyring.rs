@@ -13,11 +13,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use seedbed_contract::NodeId;
-use seedbed_runtime::http::{
+use seedbed_transport::http::{
     BoxFuture, Keys, MemberList, NodeError, OVERLAP, RevokeRequest, RevokeResponse, RotateRequest,
     RotateResponse,
 };
-use seedbed_runtime::identity::{
+use seedbed_transport::identity::{
     KeyFileError, PeerAcceptor, PublicKey, RosterService, SecretKey, Statement, StatementError,
 };
 

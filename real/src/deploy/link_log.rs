@@ -4,10 +4,10 @@ use std::sync::{Mutex, PoisonError};
 
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_runtime::__private::{BenignFailure, MemberEvents};
-use seedbed_runtime::http::Lanes;
-use seedbed_runtime::identity::RosterService;
-use seedbed_runtime::link::{Event, Events, HelloError};
+use seedbed_transport::http::Lanes;
+use seedbed_transport::identity::RosterService;
+use seedbed_transport::link::benign_failure::{BenignFailure, MemberEvents};
+use seedbed_transport::link::{Event, Events, HelloError};
 
 use super::log::Log;
 use super::refusals::Refusals;

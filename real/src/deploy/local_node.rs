@@ -10,11 +10,10 @@ use seedbed_client::http::Uri;
 use seedbed_runner::format::Document;
 use seedbed_runner::scenario::PolicySpec;
 
-use super::Address;
-use super::additions::NodeKeys;
 use super::certificates::{CA_FILE, is_signed_by_seedbed};
 use super::home::{NODE_FILE, USUAL_HOMES, index_of};
 use super::running::locked_store;
+use super::{Address, NodeFile};
 
 /// A node of this user that runs on this machine.
 #[derive(Debug)]
@@ -45,7 +44,7 @@ impl LocalNode {
         }
         let mut document = Document::load(&path).ok()?;
         document.remove(PolicySpec::KEY);
-        let NodeKeys { file, .. } = document.read().ok()?;
+        let file: NodeFile = document.read().ok()?;
         let listen = file.api.listen.as_ref()?;
         let usual_port = if file.api.cert.is_some() { 443 } else { 80 };
         if uri.scheme_str()? != file.api.scheme() || uri.port_u16().unwrap_or(usual_port) != listen.port() {

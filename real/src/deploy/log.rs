@@ -8,10 +8,11 @@ use std::panic::{AssertUnwindSafe, RefUnwindSafe, catch_unwind};
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
-use seedbed_runtime::__private::{Spool, note_background_error};
+use seedbed_transport::background_errors::note_background_error;
+use seedbed_transport::spool::Spool;
 
-use super::additions::Additions;
 use super::log_file::{LOG_FILE, LogFile};
+use super::node::DEFAULT_LOG_MAX;
 use super::{LogLevel, NodePlan};
 
 /// Standard error, if it is the log file of this process's node.
@@ -74,13 +75,13 @@ impl Log {
     /// The log of a node that has this process to itself.
     pub(super) fn of_process(plan: &NodePlan) -> Self {
         let log = Self::with_sink(plan.file.log, LogSink::standard_error(LogLevel::Debug));
-        let log_max = plan.additions.log_max;
+        let log_max = plan.file.log_max;
         let standard_error = std::io::stderr().as_fd().try_clone_to_owned().map(File::from).ok();
         let mut file = standard_error.and_then(|file| LogFile::new(file, plan.path(LOG_FILE), log_max.0));
         match &mut file {
             // A node that fails at each start writes only its error, which does not pass through this log.
             Some(file) => make_room(file, 0),
-            None if log_max == Additions::default().log_max => {}
+            None if log_max == DEFAULT_LOG_MAX => {}
             None => log.warn(
                 "`log_max` has no effect, because standard error is not the file `log` in the node's folder",
             ),

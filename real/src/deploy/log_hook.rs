@@ -6,9 +6,9 @@ use std::panic::RefUnwindSafe;
 
 use seedbed_contract::Subject;
 use seedbed_contract::settings::{Node, Problems, Setting, Value};
-use seedbed_runner::run::Registry;
-use seedbed_runner::run::driver::configure;
-use seedbed_runtime::store::StoreError;
+use seedbed_runner::common::description::configure;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::store::StoreError;
 
 use super::operations::operations_of;
 use super::{NodeFile, NodePlan, StoredService, StoredVoters};

@@ -1,6 +1,6 @@
 //! The memory that this process may use.
 
-use seedbed_runner::__private::memory_of_control_group;
+use seedbed_runner::common::memory_limit::memory_of_control_group;
 
 /// The memory of the machine, or of the control group if that is less, in bytes; 0 if the system does not tell.
 pub(super) fn available() -> u64 {

@@ -1,7 +1,6 @@
 //! Nodes as processes of their own: the file that describes one node, the file that describes a cluster, and what
 //! becomes of them.
 
-pub(crate) mod additions;
 mod address;
 mod admission;
 mod aliases;
@@ -30,6 +29,7 @@ mod log_hook;
 mod memory;
 mod node;
 pub(crate) mod node_backup;
+pub(crate) mod open_reads;
 mod operations;
 pub(crate) mod owner;
 pub(crate) mod placement;
@@ -53,9 +53,8 @@ pub(crate) mod written;
 
 pub use address::{Address, AddressError};
 pub use admission::{AdmissionError, JoinedNode, Joiner, way_to};
-pub use backup::{
-    BackupError, BackupInfo, CLOUD_BACKUP, Restored, backup, mark_store_restored, restore, restore_above,
-};
+pub(crate) use backup::restore;
+pub use backup::{BackupError, BackupInfo, CLOUD_BACKUP, Restored, backup, mark_store_restored};
 pub use change::Change;
 pub use cluster::{ClusterFile, ClusterPlan};
 pub use epoch::EpochError;
@@ -64,23 +63,32 @@ pub use format::FormatError;
 pub(crate) use home::USUAL_HOMES;
 pub use home::{CREDENTIALS_SUFFIX, Home, HomeError, HomeLock, NodeFolder};
 pub use log_hook::LogHook;
-pub use node::{Api, KEYS_MAX, LogLevel, MEMBERS_MAX, Member, NodeFile, NodePlan};
-pub use operations::{CLUSTER_KEY_PARAMETER, Operations, Plain, Proxy, ProxyError, ServiceWatch};
+pub use node::{Api, DEFAULT_LOG_MAX, KEYS_MAX, LogLevel, MEMBERS_MAX, Member, NodeFile, NodePlan};
+pub(crate) use operations::CLUSTER_KEY_PARAMETER;
+pub use operations::{Operations, Plain, Proxy, ProxyError, ServiceWatch};
+pub use placement::NodeTable;
 pub use process::{Process, ProcessParseError};
 pub use seedbed_runner::signals::Signals;
-pub use seedbed_runtime::Limits;
-pub use seedbed_runtime::identity::{SecretKey, Token};
+pub use seedbed_transport::Limits;
+pub use seedbed_transport::identity::{SecretKey, Token};
 pub(crate) use serve::require_files_for_members;
 pub use serve::{NodeRunner, ServeError};
 pub use service::{Run, Service, ServiceTable};
 pub use site::{CloudExtension, Site, extend_clouds};
 pub use stored::{StoredService, StoredVoters};
 
-/// The older name of [`ServiceTable`].
-pub type Services = ServiceTable;
-
-/// Names of version 0.1.0, for programs that use them.
+// For `seedbed-embed`, and for the systems that run programs or form a cloud.
 #[doc(hidden)]
 pub use self::{
-    JoinedNode as Joined, NodeFolder as Seat, NodeRunner as Hosted, ProcessParseError as NoProcess,
+    duplicate::duplicate_warning,
+    embedded::{
+        Application, EmbeddedOptions, LogSink, NODE_FILE, create_cluster, serve_embedded, with_fixed_port,
+    },
+    open_reads::set_private_reads,
+    owner::is_asked_to_stop,
+    programs::{
+        CLEANUPS, JobNeeds, LifeHooks, LocalPrograms, OfferPrograms, Program, ProgramHooks, ProgramJobs,
+        ProgramList, ValueKind, write_programs,
+    },
+    site::drain,
 };

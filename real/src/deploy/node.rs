@@ -1,21 +1,24 @@
 //! The file that describes one node: who it is, whom it knows, where its things lie.
 
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::choice;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings;
-use seedbed_contract::settings::{Node, Problem, Problems, Spanned};
+use seedbed_contract::settings::{Bytes, Node, Problem, Problems, Spanned};
 use seedbed_contract::{NodeId, Place};
 use seedbed_runner::format::{Document, Report};
-use seedbed_runner::run::Registry;
-use seedbed_runner::run::guests::GuestName;
-use seedbed_runtime::http::axum::http::uri::Authority;
-use seedbed_runtime::identity::{self, FIRST_JOINED, PublicKey, Roster, RosterService, SecretKey, Validity};
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::guests::GuestName;
+use seedbed_transport::http::axum::http::uri::Authority;
+use seedbed_transport::identity::{
+    self, FIRST_JOINED, PublicKey, Roster, RosterService, SecretKey, Validity,
+};
 
-use super::additions::{Additions, NodeKeys, OPEN_READS_MARK, PRIVATE_READS_MARK};
 use super::background::Revoked;
 use super::log_hook::{LogHooks, add_cloud_flags};
+use super::open_reads::{OPEN_READS_MARK, PRIVATE_READS_MARK};
 use super::policies::{self, AgreedPolicies};
 use super::programs::LocalPrograms;
 use super::service::{self, ServiceTable};
@@ -25,6 +28,10 @@ use super::{Address, Limits, NodeRunner, ServeError};
 pub const MEMBERS_MAX: usize = 1_024;
 /// Maximum number of keys that a member may have: more than the old and the new one are not needed.
 pub const KEYS_MAX: usize = identity::KEYS_MAX;
+/// The default of the key `log_max`.
+pub const DEFAULT_LOG_MAX: Bytes = Bytes(16 << 20);
+pub(super) const LOG_SIZES: RangeInclusive<Bytes> = Bytes(4 << 10)..=Bytes(1 << 40);
+pub(super) const RECORD_SIZES: RangeInclusive<Bytes> = Bytes(64 << 10)..=Bytes(1 << 40);
 
 settings! {
     /// One node of a cluster. Paths are relative to the folder of this file.
@@ -61,6 +68,41 @@ settings! {
         pub faults: bool = false;
         /// Log level of the node.
         pub log: LogLevel = LogLevel::Info;
+        /// If false, reads on loopback need no token, so every user of the machine can read all data. It has no effect with users,
+        /// `hosts` or `origins`.
+        pub private_reads: bool = true;
+        /// Maximum size of all recordings of a node. Default: no bound.
+        pub record_max: Option<Bytes> = None, in RECORD_SIZES;
+        /// Maximum size of the files `log` and `log.old` in the folder of a node, together.
+        pub log_max: Bytes = DEFAULT_LOG_MAX, in LOG_SIZES;
+    }
+}
+
+impl NodeFile {
+    /// The file of a node in the first epoch, with the defaults of all other keys.
+    #[must_use]
+    pub fn new(cluster: &str, node: u32, listen: Address, member: Vec<Member>) -> Self {
+        Self {
+            cluster: cluster.to_owned().into(),
+            epoch: 1,
+            node: node.into(),
+            name: None,
+            protocol: service::cloud(),
+            params: None,
+            service: ServiceTable::default(),
+            key: "key".into(),
+            data: "data".into(),
+            listen,
+            api: Api::default(),
+            member,
+            limits: Limits::default(),
+            record: None,
+            faults: false,
+            log: LogLevel::Info,
+            private_reads: true,
+            record_max: None,
+            log_max: DEFAULT_LOG_MAX,
+        }
     }
 }
 
@@ -148,7 +190,6 @@ choice! {
 pub struct NodePlan {
     /// What it says.
     pub file: NodeFile,
-    pub(super) additions: Additions,
     /// The folder that its paths are named from.
     pub home: PathBuf,
     /// Whether the node should serve requests without the other members.
@@ -189,7 +230,7 @@ impl NodePlan {
     pub fn read(document: Document, home: PathBuf, registry: &Registry) -> Result<Self, Report> {
         let mut document = registry.accept_aliases(document, &[])?;
         policies::move_into_params(&mut document)?;
-        let NodeKeys { mut file, additions } = document.read()?;
+        let mut file: NodeFile = document.read()?;
         super::aliases::resolve(&mut file.protocol, &mut file.service, &document, registry);
         let data = home.join(&file.data);
         let mut problems = super::aliases::check_names(&file.service, registry, |name, protocol| {
@@ -212,7 +253,6 @@ impl NodePlan {
             true => Ok(Self {
                 scenario: None,
                 file,
-                additions,
                 home,
                 alone: false,
                 record: None,
@@ -230,11 +270,10 @@ impl NodePlan {
     /// Reads the file of a node that runs for a scenario. The scenario has checked the protocol, and the file has no parameters.
     pub(crate) fn load_for_scenario(path: &Path) -> Result<Self, Report> {
         let document = Document::load(path)?;
-        let NodeKeys { file, additions } = document.read()?;
+        let file: NodeFile = document.read()?;
         Ok(Self {
             logs: LogHooks::of(&file, &Registry::default()),
             file,
-            additions,
             home: path.with_file_name(""),
             alone: false,
             record: None,
@@ -327,7 +366,7 @@ impl NodePlan {
 
     /// The node as its roster service takes it.
     pub(super) fn identity(&self, key: SecretKey) -> identity::Node {
-        let mark = match self.additions.private_reads {
+        let mark = match self.file.private_reads {
             false => OPEN_READS_MARK,
             // With users, no release has open reads. The mark would only make all earlier nodes restart at once.
             true if self.file.has_users() => "",

@@ -4,10 +4,9 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use seedbed_runner::common::shell::quoted;
 use seedbed_runner::format::Document;
-use seedbed_runner::run::quoted;
 
-use super::additions::NodeKeys;
 use super::backup::{BackupError, copy, copy_required, failed, write};
 use super::certificates::{AUTHORITY_KEY, CA_FILE, CERTIFICATE, CERTIFICATE_KEY};
 use super::home::{CLUSTER_KEY, NODE_FILE};
@@ -71,7 +70,7 @@ pub(super) fn gather(plan: &NodePlan, to: &Path) -> Result<Vec<String>, BackupEr
     if to.join(AUTHORITY).exists() || to.join(AUTHORITY_KEY).exists() {
         secrets.push("the key of the certificate authority".into());
     }
-    write(&to.join(NODE_FILE), format!("{HEAD}{}", plan.additions.document(&file)).as_bytes())?;
+    write(&to.join(NODE_FILE), format!("{HEAD}{}", file.document()).as_bytes())?;
     Ok(secrets)
 }
 
@@ -82,13 +81,13 @@ pub(super) fn copy_credentials(token: &Path, to: &Path) -> Result<(), BackupErro
     copy(Path::new(&from), &to.join(format!("{TOKEN}{CREDENTIALS_SUFFIX}"))).map(drop)
 }
 
-fn read(folder: &Path) -> Result<NodeKeys, BackupError> {
+fn read(folder: &Path) -> Result<NodeFile, BackupError> {
     Ok(Document::load(&folder.join(NODE_FILE))?.read()?)
 }
 
 /// Prepares the node in `stage`, which came from the folder `original`, to run in the absolute path `folder`.
 pub(super) fn fit(stage: &Path, original: &Path, folder: &Path) -> Result<(), BackupError> {
-    let NodeKeys { mut file, additions } = read(stage)?;
+    let mut file = read(stage)?;
     let is_same_node = fs::read(original.join("key")).ok() == fs::read(stage.join("key")).ok();
     if is_same_node && super::running::locked_store(&original.join("data")).is_some() {
         return Err(BackupError::Lives(original.to_owned()));
@@ -107,7 +106,7 @@ pub(super) fn fit(stage: &Path, original: &Path, folder: &Path) -> Result<(), Ba
             name.value = SIGNED_CERTIFICATE[nth].into();
         }
     }
-    replace(&stage.join(NODE_FILE), format!("{HEAD}{}", additions.document(&file)).as_bytes())?;
+    replace(&stage.join(NODE_FILE), format!("{HEAD}{}", file.document()).as_bytes())?;
     if !file.service.is_empty() {
         Doubt::Unconfirmed.mark(&stage.join("data"))?;
         // The nodes of `seedbed up` have neither a name nor that file.
@@ -137,7 +136,7 @@ fn write_environment(file: &NodeFile, stage: &Path, folder: &Path) -> Result<(),
 
 /// What the operator must do before the restored node in this folder can start, if anything.
 pub(crate) fn remaining_step(folder: &Path) -> Option<String> {
-    missing_certificate(&read(folder).ok()?.file, folder)
+    missing_certificate(&read(folder).ok()?, folder)
 }
 
 /// Says how to replace a file of the API's certificate, if one is missing.

@@ -5,17 +5,17 @@ use std::io;
 use std::net::SocketAddr;
 
 use seedbed_contract::settings::Problems;
-use seedbed_runner::run::Registry;
-use seedbed_runtime::http::axum::Router;
-use seedbed_runtime::http::verdict::{Examiner, Verdict};
-use seedbed_runtime::http::{BoxFuture, HostedNode, Inside, Token};
-use seedbed_runtime::store::StoreError;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::http::axum::Router;
+use seedbed_transport::http::verdict::{Examiner, Verdict};
+use seedbed_transport::http::{BoxFuture, HostedNode, Inside, Token};
+use seedbed_transport::store::StoreError;
 
 use super::{Change, LogHook, Run, Site, StoredService, StoredVoters};
 
 /// A protocol whose [secret](seedbed_contract::Subject::SECRET) has this name encrypts the data of users with it. `seedbed up`
 /// keeps that secret in a file of its own, and other machines can reach the nodes only with TLS.
-pub const CLUSTER_KEY_PARAMETER: &str = "cluster_key";
+pub(crate) const CLUSTER_KEY_PARAMETER: &str = "cluster_key";
 
 /// Looks at a service of a running node twice a second. What it finds reaches the verdict of every member.
 pub trait ServiceWatch: Send {

@@ -8,7 +8,6 @@ use seedbed_contract::settings::{Node, Problem, Problems, Spanned, Value};
 use seedbed_runner::format::{Document, Report};
 use seedbed_runner::scenario::PolicySpec;
 
-use super::additions::ClusterKeys;
 use super::cluster::S3_OFFSET;
 use super::home::TOKEN;
 use super::ports::Ports;
@@ -92,7 +91,8 @@ pub(super) fn count_nodes(document: &mut Document) -> Result<(), Report> {
 }
 
 /// The placements of the first `nodes` tables. None if the file has no tables.
-pub(super) fn read(file: &ClusterFile, tables: &[NodeTable], problems: &mut Problems) -> Vec<Placement> {
+pub(super) fn read(file: &ClusterFile, problems: &mut Problems) -> Vec<Placement> {
+    let tables = &file.node;
     if !tables.is_empty() && tables.len() < *file.nodes as usize {
         let message = format!("only {} of the {} nodes have a table `[[node]]`", tables.len(), *file.nodes);
         problems.push(Problem::new(file.nodes.span, message).help("leave out `nodes`"));
@@ -157,11 +157,10 @@ impl MachinesFile {
     pub(crate) fn load(path: &Path) -> Result<Self, HomeError> {
         let mut document = Document::load(path)?;
         document.remove(PolicySpec::KEY);
-        document.remove(super::programs::KEY);
         count_nodes(&mut document)?;
-        let ClusterKeys { file, node: tables, .. } = document.read()?;
+        let file: ClusterFile = document.read()?;
         let mut problems = Problems::default();
-        let mut placements = read(&file, &tables, &mut problems);
+        let mut placements = read(&file, &mut problems);
         if !problems.is_empty() {
             return Err(document.report(problems).into());
         }

@@ -1,16 +1,17 @@
 //! `[policy]` in cluster and node files.
 //!
-//! `ClusterFile`, `NodeFile` and `Service` are frozen, so the table is kept as `params.policy`. In that place it reaches the files of
-//! nodes, machines that join, and backups. Releases without policies refuse it as an unknown parameter.
+//! The files of nodes, the settings for machines that join, and backups hold the table as `params.policy`. So a file has it there
+//! once it is read.
 
 use std::path::Path;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::settings::{self, Node, Problem, Problems, Spanned, Value};
-use seedbed_runner::__private::refuse_outside_simulator;
 use seedbed_runner::format::{Document, Report};
-use seedbed_runner::run::{BoundEntry, Entry, Registry};
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::entry::Entry;
+use seedbed_runner::registry::policies::{BoundEntry, refuse_outside_simulator};
 use seedbed_runner::scenario::PolicySpec;
 
 use super::epoch::Epochs;
@@ -160,7 +161,7 @@ pub(super) fn protocol_in_hello(protocol: &str, AgreedPolicies(lines): &AgreedPo
 
 #[cfg(test)]
 mod tests {
-    use seedbed_runner::run::Scratch;
+    use seedbed_runner::common::scratch::Scratch;
 
     use super::*;
 

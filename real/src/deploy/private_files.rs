@@ -4,8 +4,8 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::Path;
 
-use seedbed_runtime::__private::{create_folder, replace_file};
-use seedbed_runtime::identity::SecretKey;
+use seedbed_transport::durable::{create_folder, replace_file};
+use seedbed_transport::identity::SecretKey;
 
 use super::HomeError;
 

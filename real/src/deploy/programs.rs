@@ -13,8 +13,8 @@ use std::pin::Pin;
 use seedbed_contract::settings::{Bytes, Node, Problem, Problems, Span, Spanned};
 use seedbed_contract::{Duration, NodeId, Subject, settings, variants};
 use seedbed_runner::format::{Document, Report};
-use seedbed_runner::run::Registry;
-use seedbed_runtime::host::JobRunner;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::host::JobRunner;
 
 use super::private_files::{failed, replace};
 use super::{ClusterFile, ClusterPlan, HomeError, NodePlan, Run, Site, written};
@@ -22,7 +22,7 @@ use super::{ClusterFile, ClusterPlan, HomeError, NodePlan, Run, Site, written};
 /// The name of the list, in the folder of a node's file.
 pub(super) const PROGRAMS_FILE: &str = "programs.toml";
 /// The key of the programs, also in a cluster file.
-pub(super) const KEY: &str = "program";
+const KEY: &str = "program";
 /// The first line of a list that comes from a cluster file. Any other list is the operator's own.
 const HEAD: &str =
     "# Written by Seedbed from the cluster file. `seedbed up` overwrites or removes it at each start.\n";
@@ -189,7 +189,7 @@ impl LocalPrograms {
     }
 }
 
-/// The `[program]` tables of a cluster file. `ClusterFile` is frozen, so they are read apart.
+/// The `[program]` tables of a cluster file.
 #[derive(Clone, Debug)]
 pub(super) struct ClusterPrograms {
     list: ProgramList,
@@ -198,14 +198,9 @@ pub(super) struct ClusterPrograms {
 }
 
 impl ClusterPrograms {
-    /// Takes them out of the document.
-    pub(super) fn take(document: &mut Document) -> Result<Option<Self>, Report> {
-        let Some(tables) = document.root().table().and_then(|root| root.find(KEY)).cloned() else {
-            return Ok(None);
-        };
-        let program = settings::read(&tables).map_err(|problems| document.report(problems))?;
-        document.remove(KEY);
-        Ok(Some(Self { list: ProgramList { cores: None, ram: None, program }, tables }))
+    pub(super) fn read(tables: &Node) -> Result<Self, Problems> {
+        let list = ProgramList { cores: None, ram: None, program: settings::read(tables)? };
+        Ok(Self { list, tables: tables.clone() })
     }
 
     /// Checks them as the nodes will, so that a mistake is shown in the cluster file.

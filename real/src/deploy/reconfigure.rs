@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 
 use seedbed_contract::NodeId;
 use seedbed_runner::format::Document;
-use seedbed_runner::run::Registry;
-use seedbed_runtime::identity::{Configuration, FIRST_JOINED, RosterService};
+use seedbed_runner::registry::Registry;
+use seedbed_transport::identity::{Configuration, FIRST_JOINED, RosterService};
 
-use super::additions::{Additions, OPEN_READS_MARK, PRIVATE_READS_MARK};
 use super::admission::settings_file;
 use super::home::NODE_FILE;
 use super::log::Log;
+use super::open_reads::{OPEN_READS_MARK, PRIVATE_READS_MARK};
 use super::private_files::replace;
 use super::{NodeFile, NodePlan};
 
@@ -34,14 +34,14 @@ pub(super) async fn reconfigured(
         let mut told = configurations.borrow_and_update().clone();
         let private_voters = told.values_mut().map(take_open_reads).filter(|is_open| !is_open).count();
         // Voters can close the reads of this node, but only its owner opens them again.
-        let private_reads = plan.additions.private_reads || 2 * private_voters > voters;
-        let additions = Additions { private_reads, ..plan.additions.clone() };
+        let closes_reads = !plan.file.private_reads && 2 * private_voters > voters;
         let file = agreed(&told, voters).and_then(|agreed| adopted(&plan, &roster_service, agreed));
-        if file.is_some() || additions != plan.additions {
-            let file = file.as_ref().unwrap_or(&plan.file);
-            match adopt(&plan, file, &additions, registry) {
+        if file.is_some() || closes_reads {
+            let mut file = file.unwrap_or_else(|| plan.file.clone());
+            file.private_reads |= closes_reads;
+            match adopt(&plan, &file, registry) {
                 Ok(()) => {
-                    if additions != plan.additions {
+                    if closes_reads {
                         log.info("the voters have `private_reads`, so reads of this node need its token from now on");
                     }
                     log.info(format_args!(
@@ -60,17 +60,12 @@ pub(super) async fn reconfigured(
 }
 
 /// Replaces the node's file, unless its program or its data would refuse the new policies: then it could not start again.
-fn adopt(
-    plan: &NodePlan,
-    file: &NodeFile,
-    additions: &Additions,
-    registry: Option<&Registry>,
-) -> Result<(), String> {
+fn adopt(plan: &NodePlan, file: &NodeFile, registry: Option<&Registry>) -> Result<(), String> {
     if let Some(registry) = registry {
         file.check_policies(&plan.path(&file.data), registry)?;
     }
     let head = "# Written by `seedbed join`, and again after each change of the cluster's configuration.\n";
-    replace(&plan.path(NODE_FILE), format!("{head}{}", additions.document(file)).as_bytes())
+    replace(&plan.path(NODE_FILE), format!("{head}{}", file.document()).as_bytes())
         .map_err(|error| error.to_string())
 }
 
@@ -115,6 +110,9 @@ fn adopted(
         api: before.api.clone(),
         record: before.record.clone(),
         log: before.log,
+        private_reads: before.private_reads,
+        record_max: before.record_max,
+        log_max: before.log_max,
         ..file
     };
     // To start again with the same file would never end.

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_runtime::__private::BenignFailure;
-use seedbed_runtime::identity::{PublicKey, Roster};
+use seedbed_transport::identity::{PublicKey, Roster};
+use seedbed_transport::link::benign_failure::BenignFailure;
 use tokio::time::{Instant, sleep};
 
 use super::log::Log;

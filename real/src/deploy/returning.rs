@@ -16,8 +16,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 use seedbed_contract::NodeId;
-use seedbed_runtime::__private::open_founder;
-use seedbed_runtime::identity::{AcceptedConnection, PeerAcceptor, RosterService, SecretKey};
+use seedbed_transport::identity::roster_service::open_founder;
+use seedbed_transport::identity::{AcceptedConnection, PeerAcceptor, RosterService, SecretKey};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -117,7 +117,7 @@ pub(super) async fn check(plan: &NodePlan, log: &Log) -> Result<OnOldCopy, Serve
     }
     let data = data_of(plan);
     if let Some(path) = super::running::locked_store(&data) {
-        return Err(seedbed_runtime::store::StoreError::InUse { path }.into());
+        return Err(seedbed_transport::store::StoreError::InUse { path }.into());
     }
     let is_outdated = Doubt::Outdated.is_in(&data);
     if is_outdated {

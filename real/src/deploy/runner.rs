@@ -6,18 +6,19 @@ use std::time::Duration;
 
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{Life, Members, NodeId, Occasion, Restore, Subject, Tag};
-use seedbed_runtime::__private::{bounded_recorder, scenario_api};
-use seedbed_runtime::Limits;
-use seedbed_runtime::host::{self, ExitReason, JobRunner, LifeHandle, Setup};
-use seedbed_runtime::http::events::{EventLog, Observer};
-use seedbed_runtime::http::{self, HostedNode, Lanes, Resources, TypedApi, typed_api};
-use seedbed_runtime::identity::RosterService;
-use seedbed_runtime::link::fault_injection::Cuts;
-use seedbed_runtime::link::{Counters, Link, Peers, ServiceVersions};
-use seedbed_runtime::recording::{About, Meter, Recorder};
-use seedbed_runtime::store::OpenedStore;
-use seedbed_runtime::store::log::{Log as StoreLog, Options};
-use seedbed_runtime::store::pack::{self, Pack};
+use seedbed_transport::Limits;
+use seedbed_transport::host::{self, ExitReason, JobRunner, LifeHandle, Setup};
+use seedbed_transport::http::events::{EventLog, Observer};
+use seedbed_transport::http::hosted_node::scenario_api;
+use seedbed_transport::http::{self, HostedNode, Lanes, Resources, TypedApi, typed_api};
+use seedbed_transport::identity::RosterService;
+use seedbed_transport::link::fault_injection::Cuts;
+use seedbed_transport::link::{Counters, Link, Peers, ServiceVersions};
+use seedbed_transport::recording::bound::bounded_recorder;
+use seedbed_transport::recording::{About, Meter, Recorder};
+use seedbed_transport::store::OpenedStore;
+use seedbed_transport::store::log::{Log as StoreLog, Options};
+use seedbed_transport::store::pack::{self, Pack};
 
 use super::background::{Revoked, follow, log_damage, log_lines, log_readiness, members_of, upgrade};
 use super::first_versions::first_version;
@@ -363,7 +364,7 @@ fn recorder(
     path.extend(service);
     let node = NodeId(*plan.file.node);
     let services = plan.file.service.len().max(1) as u64;
-    let recorder = match plan.additions.record_max {
+    let recorder = match plan.file.record_max {
         Some(bytes) => bounded_recorder(&path, node, life, about, bytes.0 / services),
         None => Recorder::create(&path, node, life, about),
     };

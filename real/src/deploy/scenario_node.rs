@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 
 use seedbed_contract::{Life, NodeId};
-use seedbed_runtime::link::fault_injection::{Cuts, FaultyLink, Way};
-use seedbed_runtime::link::{Link, StreamLink};
-use seedbed_runtime::store::log::Log;
-use seedbed_runtime::store::{OpenedStore, StoreError};
+use seedbed_transport::link::fault_injection::{Cuts, FaultyLink, Way};
+use seedbed_transport::link::{Link, StreamLink};
+use seedbed_transport::store::log::Log;
+use seedbed_transport::store::{OpenedStore, StoreError};
 use serde::{Deserialize, Serialize};
 
 /// The greatest size of a request. The commands of a scenario may hold whole documents or workflows.

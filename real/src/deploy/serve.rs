@@ -10,24 +10,23 @@ use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::Problem;
 use seedbed_contract::{NodeId, Subject};
 use seedbed_runner::format::Report;
-use seedbed_runner::run::Registry;
-use seedbed_runtime::__private::{
-    create_folder, follow_joined_addresses, open_spooled_events, refused_as_duplicate, require_open_files,
-    start_member_link, until_refused_as_duplicate,
-};
-use seedbed_runtime::host::{ExitReason, JobRunner, LifeHandle};
-use seedbed_runtime::http::events::EventLog;
-use seedbed_runtime::http::{
+use seedbed_runner::registry::Registry;
+use seedbed_transport::durable::create_folder;
+use seedbed_transport::host::{ExitReason, JobRunner, LifeHandle};
+use seedbed_transport::http::events::{EventLog, open_spooled_events};
+use seedbed_transport::http::{
     CertificateError, Cloud, HostedNode, HttpServer, HttpServerError, Inside, Lanes, Resources,
 };
-use seedbed_runtime::identity::{
+use seedbed_transport::identity::member_link::start_member_link;
+use seedbed_transport::identity::{
     AddressBook, KeyFileError, PeerAcceptor, RosterService, RosterServiceError, SecretKey,
 };
-use seedbed_runtime::link::fault_injection::{Cuts, FaultyLink};
-use seedbed_runtime::link::tls::Tls;
-use seedbed_runtime::link::{BulkRuntime, Config, Link, Multiplexer, StreamLink};
-use seedbed_runtime::recording::About;
-use seedbed_runtime::store::StoreError;
+use seedbed_transport::link::fault_injection::{Cuts, FaultyLink};
+use seedbed_transport::link::tls::Tls;
+use seedbed_transport::link::{BulkRuntime, Config, Link, Multiplexer, StreamLink};
+use seedbed_transport::open_files::require_open_files;
+use seedbed_transport::recording::About;
+use seedbed_transport::store::StoreError;
 use tokio::net::TcpListener;
 
 use super::background::{follow_roster, log_refusal, membership, tell_summary};
@@ -199,7 +198,7 @@ impl ServeError {
     /// Whether it may pass by itself, so that it is worthwhile to start the node again: an address in use or not there
     /// yet, a store in use, a full disk.
     #[must_use]
-    pub fn is_temporary(&self) -> bool {
+    pub(crate) fn is_temporary(&self) -> bool {
         let is_full = |error: &io::Error| {
             matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
         };
@@ -216,7 +215,7 @@ impl ServeError {
 
     /// Whether it lived, and ended otherwise than it should: what it was given could be used.
     #[must_use]
-    pub const fn is_end_of_life(&self) -> bool {
+    pub(crate) const fn is_end_of_life(&self) -> bool {
         matches!(self, Self::Life(ended) if !matches!(ended, ExitReason::Undecodable { .. }))
     }
 }
@@ -256,7 +255,7 @@ pub(super) async fn live(
     let ended = tokio::select! {
         ended = lives.ended() => ended,
         never = end_work_if_retired(&lives.site, &mut proxies) => match never {},
-        member = until_refused_as_duplicate(&roster_service) => {
+        member = roster_service.until_refused_as_duplicate() => {
             outdated = Some(duplicate::refused_by(member));
             lives.stop().await
         }
@@ -507,7 +506,7 @@ async fn start(
         // Before this node listens, so that nodes which start together do not wait for each other.
         data.roster_service.exchange_with_all().await;
     }
-    if let Some(member) = refused_as_duplicate(&data.roster_service) {
+    if let Some(member) = data.roster_service.refused_as_duplicate() {
         return Err(duplicate::refused_by(member));
     }
     if data.roster_service.is_outdated() {
@@ -583,7 +582,7 @@ async fn start(
     }
     let api = servers.api.as_ref().map(HttpServer::address);
     tokio::spawn(tell_summary(site.node(), shared.peers, api));
-    if let Some(note) = seedbed_framework::__private::note_for_nodes() {
+    if let Some(note) = seedbed_framework::commands::unoptimised::note_for_nodes() {
         log.info(format_args!("{note}"));
     }
     log.info(format_args!(
@@ -637,7 +636,7 @@ pub(super) fn roster_service(
         roster_service.trust_every_member();
         roster_service.follow_addresses(AddressBook::open(data)?);
     } else {
-        follow_joined_addresses(&roster_service, AddressBook::open(data)?);
+        roster_service.follow_joined_addresses(AddressBook::open(data)?);
     }
     let (node, next) = (roster_service.node(), files.next(&roster_service)?);
     // A key may have been changed since the file was written, and revoked since then.

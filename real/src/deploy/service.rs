@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Span, Spanned, Table, Value};
 use seedbed_contract::users;
-use seedbed_runner::run::Registry;
-use seedbed_runtime::http::{CLUSTER, Cloud};
+use seedbed_runner::registry::Registry;
+use seedbed_transport::http::{CLUSTER, Cloud};
 
 use super::node::check_protocol;
 

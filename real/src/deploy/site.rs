@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use seedbed_runtime::http::{self, Cloud, Extension, HostedNode, Inside};
-use seedbed_runtime::identity::RosterService;
+use seedbed_transport::http::{self, Cloud, Extension, HostedNode, Inside};
+use seedbed_transport::identity::RosterService;
 
 use super::NodePlan;
 use super::log::Log;

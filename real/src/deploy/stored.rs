@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::{BlobId, NodeId, Protocol};
-use seedbed_runtime::store::{StoreError, log, pack};
+use seedbed_transport::store::{StoreError, log, pack};
 use serde::de::DeserializeOwned;
 
 use super::format::{DataFormat, FormatError};

@@ -2,9 +2,9 @@
 
 use std::fmt::Write;
 
-use seedbed_contract::settings::{Node, Setting, Spanned, Table, Value};
+use seedbed_contract::settings::{Node, Setting, Table, Value};
 
-use super::{Api, Limits, LogLevel, NodeFile};
+use super::NodeFile;
 
 /// A document: plain keys first, then tables, then lists of tables. What is the same in `usual` is left out.
 pub(super) fn document(table: &Table, usual: &Table) -> String {
@@ -67,12 +67,16 @@ pub(crate) fn table(setting: &impl Setting) -> Table {
 
 /// What a machine that joins is handed: the keys that are the same on all nodes.
 const SHARED: &[&str] = &["epoch", "protocol", "params", "service", "limits", "faults"];
+/// The keys that a written file begins with, unless they have their defaults.
+const LEADING: &[&str] = &["private_reads", "record_max", "log_max"];
 
 impl NodeFile {
     /// As a file that a person can read; what is as usual is left out.
     #[must_use]
     pub fn document(&self) -> String {
-        document(&table(self), &self.usual())
+        let (leading, others): (Vec<_>, Vec<_>) =
+            table(self).entries().iter().cloned().partition(|entry| LEADING.contains(&entry.key.as_str()));
+        document(&Table::from_entries([leading, others].concat()), &self.usual())
     }
 
     /// What is the same on all nodes, as a part of such a file.
@@ -85,26 +89,10 @@ impl NodeFile {
 
     /// Keys that need not be written, with their values.
     fn usual(&self) -> Table {
-        let usual = Self {
-            cluster: Spanned::default(),
-            epoch: 0,
-            node: Spanned::default(),
-            name: None,
-            protocol: Spanned::default(),
-            params: None,
-            service: Default::default(),
-            key: String::new(),
-            data: String::new(),
-            listen: self.listen.clone(),
-            api: Api::default(),
-            member: Vec::new(),
-            limits: Limits::default(),
-            record: None,
-            faults: false,
-            log: LogLevel::Info,
-        };
-        let mut usual = table(&usual);
-        ["listen", "node"].into_iter().for_each(|key| drop(usual.remove(key)));
+        let mut usual = table(&Self::new("", 0, self.listen.clone(), Vec::new()));
+        for always_written in ["epoch", "node", "protocol", "key", "data", "listen"] {
+            usual.remove(always_written);
+        }
         usual
     }
 }

@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Blob, BlobId, BlobState, NodeId, Store, Subject};
-use seedbed_runtime::host::JobRunner;
-use seedbed_runtime::store::StoreError;
-use seedbed_runtime::store::log::{blob_ids, read_blob};
 use seedbed_sim::DiskModel;
 use seedbed_sim::fault::Generator;
+use seedbed_transport::host::JobRunner;
+use seedbed_transport::store::StoreError;
+use seedbed_transport::store::log::{blob_ids, read_blob};
 
 use super::machine::OnFailure;
 

@@ -8,13 +8,13 @@ use std::time::{Duration as Span, Instant};
 
 use seedbed_contract::frame::{self, Header, KIND_MESSAGE};
 use seedbed_contract::{Keys, Lane, Life, NodeId, Purpose, Tag};
-use seedbed_runtime::Limits;
-use seedbed_runtime::clock::Alarm;
-use seedbed_runtime::link::fault_injection::{Cuts, Fate, FaultPolicy, FaultyLink, Passage};
-use seedbed_runtime::link::{Incoming, Link};
-use seedbed_runtime::store::Store;
-use seedbed_runtime::store::log::{Log, Options};
 use seedbed_sort::ColdSort;
+use seedbed_transport::Limits;
+use seedbed_transport::clock::Alarm;
+use seedbed_transport::link::fault_injection::{Cuts, Fate, FaultPolicy, FaultyLink, Passage};
+use seedbed_transport::link::{Incoming, Link};
+use seedbed_transport::store::Store;
+use seedbed_transport::store::log::{Log, Options};
 
 use super::links::Links;
 use super::machine::{FileBudget, OnFailure};

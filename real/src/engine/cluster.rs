@@ -8,16 +8,15 @@ use seedbed_contract::{
     ActiveFault, BlobId, BlobState, CommandId, Context, Dice, Input, Keys, Life, NodeId, Observation,
     Protocol, Purpose, Subject, Time, View,
 };
-use seedbed_runner::__private::{note_fault, warn_of_results};
-use seedbed_runner::run::driver::ClientTarget;
-use seedbed_runner::run::driver::Observer;
-use seedbed_runtime::clock::Skew;
-use seedbed_runtime::host::{ExitReason, Handle};
-use seedbed_runtime::store;
-use seedbed_sim::__private::{Starts, carries_messages, is_kept_down, is_stopped};
-use seedbed_sim::fault::{self, Action, Heal, Lasting, Scene, Timed};
+use seedbed_runner::common::remarks::warn_of_results;
+use seedbed_runner::execution::observer::Observer;
+use seedbed_runner::workload::client_target::ClientTarget;
+use seedbed_sim::fault::{Action, Heal, Lasting, Scene, Starts, Timed};
 use seedbed_sim::network::{NodeSet, Traffic};
-use seedbed_sim::{Loss, Tally};
+use seedbed_sim::{Loss, Tally, fault};
+use seedbed_transport::clock::Skew;
+use seedbed_transport::host::{ExitReason, Handle};
+use seedbed_transport::store;
 
 use super::blobs::DiskView;
 use super::fault_policy::SimulatedNetwork;
@@ -176,7 +175,7 @@ impl<P: Subject> Cluster<P> {
             return;
         }
         member.phase = Phase::Down;
-        if is_kept_down(&self.lasting, node) {
+        if self.lasting.keeps_down(node) {
             self.tally.crashes += 1;
             observer.observe(Observation::Down { node }, self);
         }
@@ -197,11 +196,11 @@ impl<P: Subject> Cluster<P> {
         let peers = self.company(node);
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
         if !matches!(member.phase, Phase::Late { .. } | Phase::Down | Phase::Waiting)
-            || is_kept_down(&self.lasting, node)
+            || self.lasting.keeps_down(node)
         {
             return;
         }
-        if is_stopped(&self.lasting, node) {
+        if self.lasting.keeps_stopped(node) {
             member.phase = Phase::Waiting;
         } else {
             member.phase = Phase::Starting { crash: None };
@@ -220,7 +219,7 @@ impl<P: Subject> Cluster<P> {
             .iter()
             .take_while(|((at, _), _)| *at <= self.now)
             .filter_map(|(_, due)| if let Due::Start(node) = due { Some(*node) } else { None })
-            .filter(|node| !is_stopped(&self.lasting, *node));
+            .filter(|node| !self.lasting.keeps_stopped(*node));
         begun.map(|(node, _)| node).chain(due).filter(|other| *other != node).collect()
     }
 
@@ -253,9 +252,9 @@ impl<P: Subject> Cluster<P> {
         let before = std::mem::replace(&mut member.phase, Phase::Up { life, handle, disk });
         if let Phase::Starting { crash: Some(loss) } = before {
             self.crash(node, loss, observer);
-        } else if is_stopped(&self.lasting, node) {
+        } else if self.lasting.keeps_stopped(node) {
             self.pause(node, true);
-            note_fault(observer, &Action::Pause { node }, self);
+            observer.on_fault(&Action::Pause { node }, self);
         }
     }
 
@@ -309,7 +308,7 @@ impl<P: Subject> Cluster<P> {
     }
 
     fn crash(&mut self, node: NodeId, loss: Loss, observer: &mut Observer<P>) {
-        self.network.with(|network| seedbed_sim::__private::close_connections(network, node, self.now));
+        self.network.with(|network| network.close_connections(node, self.now.0));
         let draw = self.lives.keys.roll(Purpose::Disk).at(u64::from(node.0), !self.now.0);
         let store = self.lives.store(node);
         let Some(member) = self.members.get_mut(node.0 as usize) else { return };
@@ -350,6 +349,8 @@ impl<P: Subject> Cluster<P> {
     pub(super) fn act(&mut self, action: Action, observer: &mut Observer<P>) {
         self.trace.push(Timed { at: self.now, action: action.clone() });
         self.lasting.note(&action, self.now);
+        // Names a variant that the last arm would take.
+        #[warn(clippy::wildcard_enum_match_arm)]
         match &action {
             Action::Crash { node, loss } => self.crash(*node, *loss, observer),
             Action::Restart { node } => self.plan_restart(*node),
@@ -383,9 +384,10 @@ impl<P: Subject> Cluster<P> {
             Action::DiskError { node } => {
                 let Some(member) = self.members.get_mut(node.0 as usize) else { return };
                 member.may_fail = true;
-                match &member.phase {
-                    Phase::Up { disk, .. } => disk.fail_next_sync(),
-                    _ => member.fails_next_sync = true,
+                if let Phase::Up { disk, .. } = &member.phase {
+                    disk.fail_next_sync();
+                } else {
+                    member.fails_next_sync = true;
                 }
             }
             // Refused before the run.
@@ -400,8 +402,9 @@ impl<P: Subject> Cluster<P> {
             | Action::Forget { .. }
             | Action::Misbehave { .. }
             | Action::Behave { .. } => {}
+            _ => unreachable!("each variant has an arm above"),
         }
-        note_fault(observer, &action, self);
+        observer.on_fault(&action, self);
     }
 
     /// Changes how a node's disk behaves, in this life and later ones.
@@ -479,7 +482,7 @@ impl<P: Subject> View<P> for Cluster<P> {
         clock + self.now.since(then)
     }
     fn chance_of_drop(&self, from: NodeId, to: NodeId) -> f64 {
-        self.network.with(|network| seedbed_sim::__private::chance_of_drop(network, from, to))
+        self.network.with(|network| network.chance_of_drop(from, to))
     }
     fn linked(&self, from: NodeId, to: NodeId) -> bool {
         self.network.with(|network| network.is_linked(from, to))
@@ -487,7 +490,7 @@ impl<P: Subject> View<P> for Cluster<P> {
     fn delivers(&self, from: NodeId, to: NodeId) -> bool {
         !self.is_frozen(from)
             && !self.is_frozen(to)
-            && self.network.with(|network| carries_messages(network, from, to))
+            && self.network.with(|network| network.carries_messages(from, to))
     }
     fn is_frozen(&self, node: NodeId) -> bool {
         self.members.get(node.0 as usize).is_some_and(|member| member.pause.is_set())
@@ -536,7 +539,7 @@ impl<P: Subject> Starts for Cluster<P> {
             Phase::Down => false,
             _ => member.state.is_none(),
         };
-        is_due && !is_kept_down(&self.lasting, node)
+        is_due && !self.lasting.keeps_down(node)
     }
 
     fn first_role(&self, node: NodeId) -> &'static str {
@@ -581,7 +584,7 @@ impl<P: Subject> ClientTarget<P> for Cluster<P> {
     }
     fn way(&self, draw: u64, ends: [NodeId; 2]) -> Option<seedbed_contract::Duration> {
         let roll = self.lives.keys.roll(seedbed_contract::Purpose::Network);
-        self.network.with(|network| seedbed_sim::__private::client_way(network, roll, draw, ends, self.now))
+        self.network.with(|network| network.client_delay(roll, draw, ends, self.now))
     }
 }
 

@@ -8,29 +8,28 @@ use std::time::{Duration as Span, Instant};
 
 use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{CommandId, Duration, Life, NodeId, Observation, Protocol, Purpose, Subject, Time};
-use seedbed_runner::__private::{drain_ended_requests, initial_log, warn_of_overload};
-use seedbed_runner::run::RunFailure;
-use seedbed_runner::run::RunGuarantee;
-use seedbed_runner::run::RunOutcome;
-use seedbed_runner::run::driver::CORES_MAX;
-use seedbed_runner::run::driver::Conditions;
-use seedbed_runner::run::driver::Evidence;
-use seedbed_runner::run::driver::Observer;
-use seedbed_runner::run::driver::PanicPlaces;
-use seedbed_runner::run::driver::PreparedRun;
-use seedbed_runner::run::driver::{caught, left_down};
+use seedbed_runner::common::panic_places::PanicPlaces;
+use seedbed_runner::common::panics::caught;
+use seedbed_runner::common::remarks::warn_of_overload;
+use seedbed_runner::common::run_failure::{RunFailure, RunGuarantee};
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::execution::conditions::Conditions;
+use seedbed_runner::execution::no_effect::Evidence;
+use seedbed_runner::execution::observer::Observer;
+use seedbed_runner::execution::prepared_run::PreparedRun;
+use seedbed_runner::plan::left_down;
+use seedbed_runner::registry::refuse::CORES_MAX;
 use seedbed_runner::scenario::Rule;
-use seedbed_runtime::__private::jobs_without_thread;
-use seedbed_runtime::Limits;
-use seedbed_runtime::clock::Skew;
-use seedbed_runtime::host::JobRunner;
-use seedbed_runtime::host::{ExitReason, Handle};
-use seedbed_runtime::recording::About;
-use seedbed_runtime::store::faulty::Settings;
-use seedbed_runtime::task;
-use seedbed_sim::__private::{plan_end_of_fault, pop_fault};
 use seedbed_sim::DiskModel;
 use seedbed_sim::fault::{Action, Schedule};
+use seedbed_transport::Limits;
+use seedbed_transport::background_errors::jobs_without_thread;
+use seedbed_transport::clock::Skew;
+use seedbed_transport::host::JobRunner;
+use seedbed_transport::host::{ExitReason, Handle};
+use seedbed_transport::recording::About;
+use seedbed_transport::store::faulty::Settings;
+use seedbed_transport::task;
 
 use super::cluster::{Cluster, Due, Phase};
 use super::fault_policy::SimulatedNetwork;
@@ -197,7 +196,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
         let links = runtime.block_on(Links::new(nodes, &shapes, on_failure.clone()))?;
         let config = prepared.config_of(seed);
         let config = P::config_for_real_engine(&config).map_or(config, Arc::new);
-        let initial_log = initial_log(prepared).iter().map(postcard::to_allocvec).collect::<Result<_, _>>();
+        let initial_log = prepared.initial_log().iter().map(postcard::to_vec).collect::<Result<_, _>>();
         let initial_log = initial_log.map_err(std::io::Error::other)?;
         let lag = Lag::watch(&runtime);
         let lives = Lives {
@@ -309,20 +308,18 @@ impl<'a, P: Subject> RealRun<'a, P> {
 
     /// Begins the next fault, or ends one.
     fn strike(&mut self) {
-        for action in pop_fault(&mut self.faults, &self.cluster, &self.cluster.lives.keys) {
+        for action in self.faults.pop_for_engine(&self.cluster, &self.cluster.lives.keys) {
             let disturbance = if let Action::Disturb { number, .. } = action { Some(number) } else { None };
             self.cluster.act(action, &mut self.observer);
             if let Some(number) = disturbance {
                 let healing = Time::ZERO + self.prepared.plan.duration;
-                self.cluster
-                    .network
-                    .with(|network| plan_end_of_fault(network, number, &self.faults, healing));
+                self.cluster.network.with(|network| network.plan_end_of_fault(number, &self.faults, healing));
             }
         }
     }
 
     fn look(&mut self) {
-        drain_ended_requests(&mut self.observer, &self.cluster);
+        self.observer.drain_ended_requests(Some(&self.cluster));
         self.conditions.look(&self.observer.probe, &self.cluster);
     }
 
@@ -464,10 +461,8 @@ impl<'a, P: Subject> RealRun<'a, P> {
         for told in &all {
             let what = match told {
                 ObservedEvent::Notice(notice) => Observation::Notice { node, notice },
-                ObservedEvent::Sent { to, message, true_kind } => {
-                    if let Some(kind) = true_kind {
-                        seedbed_sim::Watch::true_kind(&mut self.observer, kind);
-                    }
+                ObservedEvent::Sent { to, message, kind } => {
+                    self.observer.set_next_kind(|| *kind);
                     self.cluster.sent += 1;
                     Observation::Sent { from: node, to: *to, message }
                 }
@@ -529,7 +524,8 @@ impl<'a, P: Subject> RealRun<'a, P> {
         runtime.shutdown_timeout(SHUTDOWN);
         // Whoever cannot remove it will find it among the temporary files.
         let _ = std::fs::remove_dir_all(folder);
-        let (mut findings, undecided) = self.observer.finish(end, traffic, tally);
+        let RunOutcome { mut findings, requests, failure: undecided, .. } =
+            self.observer.finish(end, traffic, tally);
         for unused in unused {
             unused.note(&mut findings);
         }
@@ -537,8 +533,16 @@ impl<'a, P: Subject> RealRun<'a, P> {
         findings.numbers.remove("records_lost");
         let broken = self.conditions.finish(self.failure.is_none());
         let failure = self.failure.or(undecided);
-        let mut outcome =
-            RunOutcome { digest: None, findings, broken, faults: trace, healed: self.healed, end, failure };
+        let mut outcome = RunOutcome {
+            digest: None,
+            findings,
+            requests,
+            broken,
+            faults: trace,
+            healed: self.healed,
+            end,
+            failure,
+        };
         if let Some(sign) = overload {
             let message =
                 format!("this machine is overloaded: {sign}. Use fewer nodes or jobs, or an optimised build");

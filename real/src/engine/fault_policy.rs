@@ -9,10 +9,9 @@ use std::time::{Duration as Span, Instant};
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Keys, Lane, Life, NodeId, Purpose};
-use seedbed_runtime::link::fault_injection::{Fate, FaultPolicy, Passage};
-use seedbed_sim::__private::is_held;
 use seedbed_sim::Drop;
 use seedbed_sim::network::{self, Network, Traffic};
+use seedbed_transport::link::fault_injection::{Fate, FaultPolicy, Passage};
 
 use super::wire::Shapes;
 
@@ -123,7 +122,7 @@ impl SimulatedFaults {
                     life,
                     ordinal,
                     fate,
-                    is_held: is_held(network, &passage, delay),
+                    is_held: network.is_held(&passage, delay),
                 });
                 return true;
             }

@@ -9,17 +9,17 @@ use std::time::{Duration as Span, Instant};
 
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{Duration, Keys, Life, NodeId, Purpose, Subject, Tag};
-use seedbed_runtime::Limits;
-use seedbed_runtime::clock::Skew;
-use seedbed_runtime::host::{self, JobRunner, Setup};
-use seedbed_runtime::link::fault_injection::{Cuts, FaultyLink};
-use seedbed_runtime::recording::{About, Recorder};
-use seedbed_runtime::store::faulty::{Faults, FaultyStore, Settings};
-use seedbed_runtime::store::log::{Log, Options};
-use seedbed_runtime::store::pack::Pack;
-use seedbed_runtime::store::{OpenedStore, Store, StoreError};
-use seedbed_runtime::task;
 use seedbed_sim::distribution::Distribution;
+use seedbed_transport::Limits;
+use seedbed_transport::clock::Skew;
+use seedbed_transport::host::{self, JobRunner, Setup};
+use seedbed_transport::link::fault_injection::{Cuts, FaultyLink};
+use seedbed_transport::recording::{About, Recorder};
+use seedbed_transport::store::faulty::{Faults, FaultyStore, Settings};
+use seedbed_transport::store::log::{Log, Options};
+use seedbed_transport::store::pack::Pack;
+use seedbed_transport::store::{OpenedStore, Store, StoreError};
+use seedbed_transport::task;
 use tokio::runtime::Runtime;
 
 use super::blobs::with_listing;

@@ -7,10 +7,10 @@ use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use seedbed_contract::{Blob, BlobId, NodeId, Tag};
-use seedbed_runtime::__private::require_open_files;
-use seedbed_runtime::store::log::Log;
-use seedbed_runtime::store::pack::Pack;
-use seedbed_runtime::store::{OpenedStore, Store, StoreError};
+use seedbed_transport::open_files::require_open_files;
+use seedbed_transport::store::log::Log;
+use seedbed_transport::store::pack::Pack;
+use seedbed_transport::store::{OpenedStore, Store, StoreError};
 
 /// Is told at which node the machine has failed, and how.
 pub(super) type OnFailure = Arc<dyn Fn(NodeId, String) + Send + Sync>;

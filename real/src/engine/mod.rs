@@ -22,11 +22,7 @@ mod watcher;
 mod wire;
 
 pub use calibrate::{Measurements, calibrate};
-pub use seedbed_runner::run::Scratch;
-
-/// A name of version 0.1.0, for programs that use it.
-#[doc(hidden)]
-pub use self::Measurements as Measured;
+pub use seedbed_runner::common::scratch::Scratch;
 
 pub(crate) use cluster::first_role;
 pub(crate) use conduct::{limits, note_overload, run};

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use seedbed_contract::{Blob, BlobId, Protocol, Store};
-use seedbed_runtime::host::JobRunner;
+use seedbed_transport::host::JobRunner;
 
 const POLL: Duration = Duration::from_millis(2);
 

@@ -5,9 +5,9 @@ use std::time::Instant;
 
 use seedbed_contract::frame::{self, Header, Sealed};
 use seedbed_contract::{Lane, NodeId};
-use seedbed_runtime::link::fault_injection::Passage;
-use seedbed_runtime::link::{Incoming, Link, SendError, StreamLink};
-use seedbed_runtime::task::BoxFuture;
+use seedbed_transport::link::fault_injection::Passage;
+use seedbed_transport::link::{Incoming, Link, SendError, StreamLink};
+use seedbed_transport::task::BoxFuture;
 
 use super::fault_policy::SimulatedFaults;
 

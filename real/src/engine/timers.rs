@@ -4,7 +4,7 @@ use std::io;
 use std::time::Instant;
 
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_runtime::clock::Alarm;
+use seedbed_transport::clock::Alarm;
 use tokio::sync::{mpsc, oneshot};
 
 /// A handle of one alarm: clones share it.

@@ -3,12 +3,11 @@
 use std::collections::VecDeque;
 use std::sync::mpsc::Sender;
 
-use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{
     BlobInput, CommandId, Effect, EffectOf, Input, InputOf, Life, NodeId, Protocol, Time, Wire,
 };
-use seedbed_runtime::host::{Moment, Watch};
-use seedbed_sim::__private::WithKind;
+use seedbed_sim::network::labelled;
+use seedbed_transport::host::{Moment, Watch};
 
 use super::blobs::BlobChange;
 use super::conduct::{Event, NodeEvent};
@@ -18,7 +17,7 @@ use super::fault_policy::SimulatedNetwork;
 #[derive(Debug)]
 pub(super) enum ObservedEvent<P: Protocol> {
     Notice(P::Notice),
-    Sent { to: NodeId, message: P::Message, true_kind: Option<&'static str> },
+    Sent { to: NodeId, message: P::Message, kind: Option<&'static str> },
     Command(CommandId, P::Command),
     Reply(CommandId, P::Reply),
 }
@@ -95,37 +94,35 @@ impl<P: Protocol> Watch<P> for Watcher<P> {
         // As the host numbers its messages.
         let mut ordinal = moment.step << 24;
         for effect in effects {
-            match effect.decode() {
-                Ordinary(Effect::Send { to, durable, message, blob }) => {
-                    let true_kind = message.true_kind(self.node, blob.as_ref());
+            match effect {
+                Effect::Send { to, durable, message, blob } => {
+                    let kind = message.kind(self.node, blob.as_ref());
                     self.network.with(|network| {
                         network.count(
                             (self.node, *to),
                             (self.life.0 as u16, ordinal),
-                            &WithKind(true_kind, message),
+                            &labelled(message, self.node, blob.as_ref()),
                         )
                     });
                     ordinal += 1;
                     self.promise(
                         *durable,
-                        ObservedEvent::Sent { to: *to, message: message.clone(), true_kind },
+                        ObservedEvent::Sent { to: *to, message: message.clone(), kind },
                         &mut told,
                     );
                 }
-                Ordinary(Effect::Reply { id, durable, reply }) => {
+                Effect::Reply { id, durable, reply } => {
                     self.promise(*durable, ObservedEvent::Reply(*id, reply.clone()), &mut told);
                 }
-                Ordinary(Effect::Notify { notice }) => told.push(ObservedEvent::Notice(notice.clone())),
-                Ordinary(Effect::Persist { record, .. }) if P::is_lazy(record) => {}
-                Decoded::Halt { .. } => {
+                Effect::Notify { notice } => told.push(ObservedEvent::Notice(notice.clone())),
+                Effect::Persist { record, .. } if P::is_lazy(record) => {}
+                Effect::Halt { .. } => {
                     self.gated.clear();
                     break;
                 }
-                Ordinary(Effect::StoreBlob { blob, .. }) => {
-                    self.blobs.push(BlobChange::Written(blob.clone()))
-                }
-                Ordinary(Effect::DropBlob { id }) => self.blobs.push(BlobChange::Gone(*id)),
-                Decoded::Sync | Ordinary(Effect::Persist { .. } | Effect::Checkpoint { .. }) => {
+                Effect::StoreBlob { blob, .. } => self.blobs.push(BlobChange::Written(blob.clone())),
+                Effect::DropBlob { id } => self.blobs.push(BlobChange::Gone(*id)),
+                Effect::Sync | Effect::Persist { .. } | Effect::Checkpoint { .. } => {
                     self.written = Some(moment.step)
                 }
                 _ => {}

@@ -7,9 +7,9 @@ use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration as Span, Instant};
 
-use seedbed_contract::__private::MIN_PEER_RATE;
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::progress::MIN_PEER_RATE;
 use seedbed_sim::network::{Link, Network};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};

@@ -13,10 +13,10 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, bail};
 use rustix::process::{self, Pid, kill_process};
 use seedbed_contract::Life;
-use seedbed_framework::__private::AGENT;
+use seedbed_framework::commands::machines::AGENT;
 use seedbed_framework::embedding::this_command;
 use seedbed_runner::signals::Signals;
-use seedbed_runtime::recording;
+use seedbed_transport::recording;
 
 use super::folders::{ENDING, LOG, PREPARED, PrivateFolder, RECORDING};
 use super::protocol::{self, GREETING, LastHeard, Order, Report, SILENCE_MAX, Signal, Watched};
@@ -239,7 +239,7 @@ impl Agent<'_> {
         // A node that has never started has no folder.
         for node in if folder.exists() { recording::nodes(&folder)? } else { Vec::new() } {
             for life in recording::lives(&folder, node)? {
-                let file = File::open(seedbed_runtime::__private::recording_path(&folder, node, life))?;
+                let file = File::open(seedbed_transport::recording::entry::path(&folder, node, life))?;
                 // A life that was killed before its first entry has left only the mark of the format.
                 let mut left = Some(file.metadata()?.len()).filter(|length| *length > 8).unwrap_or(0);
                 while left > 0 {
@@ -261,8 +261,8 @@ fn private_file(path: &Path) -> Result<File> {
 
 /// The median time until a small record is durable, in a store like the node's.
 fn time_of_sync(folder: &Path) -> Result<Duration> {
-    use seedbed_runtime::store::Store;
-    use seedbed_runtime::store::log::{Log, Options};
+    use seedbed_transport::store::Store;
+    use seedbed_transport::store::log::{Log, Options};
     const SAMPLES: usize = 9;
     let mut store =
         Log::open(&folder.join("measured"), Options { create: true, ..Options::default() })?.store;

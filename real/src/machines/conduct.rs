@@ -5,9 +5,9 @@ use std::time::{Duration as Span, Instant};
 use anyhow::Result;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{CommandId, Duration, Keys, Life, NodeId, Purpose, Time};
-use seedbed_runner::run::driver::{Conditions, left_down};
-use seedbed_runner::run::{RunFailure, RunGuarantee};
-use seedbed_sim::__private::{is_kept_down, is_stopped, pop_fault};
+use seedbed_runner::common::run_failure::{RunFailure, RunGuarantee};
+use seedbed_runner::execution::conditions::Conditions;
+use seedbed_runner::plan::left_down;
 use seedbed_sim::fault::{self, Action, Heal, Lasting, Scene, Schedule};
 use serde_json::Value;
 
@@ -99,7 +99,7 @@ pub(super) fn run(
     distances: &Distances,
 ) -> Result<Journal> {
     // Each open command has a connection.
-    seedbed_runtime::__private::raise_file_limit();
+    seedbed_transport::open_files::raise_file_limit();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let (plan, keys) = (point.plan(), keys_of(point.plan(), seed));
     let member = |first_role| Member {
@@ -222,9 +222,9 @@ impl Conductor<'_> {
                 Phase::Waiting => (true, Time::ZERO),
                 Phase::Up { .. } => (false, Time::ZERO),
             };
-            *start = (member.first_role, is_due && !is_kept_down(&self.lasting, node), next);
+            *start = (member.first_role, is_due && !self.lasting.keeps_down(node), next);
         }
-        pop_fault(&mut self.faults, &self.known, &self.keys).into_iter().for_each(|action| self.act(action));
+        self.faults.pop_for_engine(&self.known, &self.keys).into_iter().for_each(|action| self.act(action));
     }
 
     fn plan(&mut self, at: Time, due: Due) {
@@ -249,7 +249,7 @@ impl Conductor<'_> {
             Due::FirstStart(node) => {
                 if matches!(self.members[node.0 as usize].phase, Phase::Late(_)) {
                     self.members[node.0 as usize].phase = Phase::Down;
-                    if is_kept_down(&self.lasting, node) {
+                    if self.lasting.keeps_down(node) {
                         self.note(Entry::KeptDown(node));
                     }
                     self.start(node);
@@ -364,14 +364,14 @@ impl Conductor<'_> {
         let is_here = |peer: &NodeId| {
             let is_late =
                 matches!(self.members[peer.0 as usize].phase, Phase::Late(start) if start > self.now);
-            *peer != node && !is_late && !is_stopped(&self.lasting, *peer)
+            *peer != node && !is_late && !self.lasting.keeps_stopped(*peer)
         };
         let peers = (0..self.known.nodes()).map(NodeId).filter(is_here).collect();
         let member = &mut self.members[node.0 as usize];
-        if matches!(member.phase, Phase::Up { .. }) || is_kept_down(&self.lasting, node) {
+        if matches!(member.phase, Phase::Up { .. }) || self.lasting.keeps_down(node) {
             return;
         }
-        if is_stopped(&self.lasting, node) {
+        if self.lasting.keeps_stopped(node) {
             member.phase = Phase::Waiting;
             return;
         }

@@ -6,9 +6,11 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use rustls::pki_types::CertificateDer;
 use seedbed_contract::Duration;
-use seedbed_runner::__private::{create_temporary_folder, pack_experiment, remove_while_in_use};
-use seedbed_runner::run::driver::{CORES_MAX, Plan};
-use seedbed_runner::run::{Experiment, Job};
+use seedbed_runner::batch::Job;
+use seedbed_runner::common::scratch::{create_temporary_folder, remove_while_in_use};
+use seedbed_runner::experiment::Experiment;
+use seedbed_runner::plan::Plan;
+use seedbed_runner::registry::refuse::CORES_MAX;
 use serde::{Deserialize, Serialize};
 
 use crate::deploy::placement::MachinesFile;
@@ -90,11 +92,7 @@ pub(super) fn for_run(
     // It is valid from 1975 to 4096, so wrong clocks do no harm.
     let rcgen::CertifiedKey { cert, signing_key } =
         rcgen::generate_simple_self_signed(hosts.collect::<Vec<_>>())?;
-    let run = postcard::to_allocvec(&Run {
-        experiment: pack_experiment(experiment),
-        point: job.point,
-        seed: job.seed,
-    })?;
+    let run = postcard::to_vec(&Run { experiment: experiment.pack(), point: job.point, seed: job.seed })?;
     let key_path = |index: u32| private.join(format!("{KEY}-{index}"));
     let mut members = Vec::new();
     for (index, placement) in (0..).zip(placements) {
@@ -109,16 +107,8 @@ pub(super) fn for_run(
     for (index, placement) in (0..).zip(placements) {
         let cores = plan.setup.cpus.get(index as usize).or(plan.setup.cpus.last()).map_or(1, |cpu| cpu.cores);
         let file = NodeFile {
-            cluster: String::from("scenario").into(),
-            epoch: 1,
-            node: index.into(),
-            name: None,
             protocol: plan.protocol.clone().into(),
-            params: None,
-            service: Default::default(),
             key: KEY.into(),
-            data: "data".into(),
-            listen: placement.listen.clone(),
             api: Api {
                 listen: Some(placement.api_listen.clone()),
                 token: Some(TOKEN.into()),
@@ -127,7 +117,6 @@ pub(super) fn for_run(
                 key: Some(String::from(CERTIFICATE_KEY).into()),
                 ..Api::default()
             },
-            member: members.clone(),
             limits: Limits {
                 command: timeout.max(Duration::from_secs(1)),
                 jobs_max: cores.min(CORES_MAX) as _,
@@ -136,6 +125,7 @@ pub(super) fn for_run(
             record: Some(RECORDING.into()),
             faults: true,
             log: machines.file.log,
+            ..NodeFile::new("scenario", index, placement.listen.clone(), members.clone())
         };
         let files = [
             (NODE_FILE, file.document().into_bytes()),

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use seedbed_contract::{ActiveFault, CommandId, Life, NodeId, Time};
-use seedbed_runner::run::RunFailure;
-use seedbed_runner::run::driver::Plan;
-use seedbed_sim::__private::Starts;
-use seedbed_sim::fault::{Action, Impact, Lasting, Scene};
+use seedbed_runner::common::run_failure::RunFailure;
+use seedbed_runner::plan::Plan;
+use seedbed_sim::fault::{Action, Impact, Lasting, Scene, Starts};
 use serde_json::Value;
 
 use super::clocks::Offset;

@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Error, Result, anyhow, bail};
 use seedbed_contract::NodeId;
-use seedbed_framework::__private::AGENT;
+use seedbed_framework::commands::machines::AGENT;
 use seedbed_framework::embedding::this_command;
-use seedbed_runtime::__private::recording_path;
-use seedbed_runtime::recording::{About, Recordings};
+use seedbed_transport::recording::entry::path as recording_path;
+use seedbed_transport::recording::{About, Recordings};
 
 use super::api::Answer;
 use super::clocks::{Offset, Reading};

@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use seedbed_contract::settings::{Entry, Node, Span, Table, Value};
-use seedbed_runner::__private::{describe_machines, simulated_copy};
+use seedbed_runner::batch::Job;
+use seedbed_runner::common::shell::quoted;
+use seedbed_runner::experiment::{Experiment, Point};
 use seedbed_runner::format::Document;
-use seedbed_runner::run::{Experiment, Job, Point, quoted};
 use seedbed_runner::scenario::NetworkSpec;
 
 use super::clocks::Offset;
@@ -156,7 +157,7 @@ pub(super) fn finish(experiment: &Experiment, results: &Path) -> Result<Vec<Stri
         rows.max(CLOCK_OFFSET),
         rows.max(CLOCK_UNCERTAINTY),
     );
-    describe_machines(experiment, &summary);
+    experiment.describe_machines(&summary);
     let mut notes = vec![summary];
     let mut keys = network(experiment, &rows, &mut notes);
     keys.push(("disk".into(), table(rows.of(SYNC).next().map(|_| ("sync", time(rows.median(SYNC)))))));
@@ -164,7 +165,7 @@ pub(super) fn finish(experiment: &Experiment, results: &Path) -> Result<Vec<Stri
         keys_of_access(experiment).into_iter().map(|key| (key, time(rows.median(CLIENT_ROUND_TRIP) / 2.0))),
     );
     let path = results.join(SCENARIO);
-    std::fs::write(&path, simulated_copy(experiment, &keys))
+    std::fs::write(&path, experiment.simulated_copy(&keys))
         .with_context(|| format!("cannot write {}", path.display()))?;
     notes.push(format!(
         "To simulate these machines: {} run {}",

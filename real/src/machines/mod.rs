@@ -27,9 +27,14 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
-use seedbed_framework::__private::{MachineTools, Machines};
-use seedbed_runner::__private::{finish_multi_machine_run, warn_of_results};
-use seedbed_runner::run::{Experiment, FinishedRun, Job, Registry, RunOutcome};
+use seedbed_framework::commands::machines::{MachineTools, Machines};
+use seedbed_runner::batch::Job;
+use seedbed_runner::batch::clock_uncertainty::finish_multi_machine_run;
+use seedbed_runner::batch::runs::FinishedRun;
+use seedbed_runner::common::remarks::warn_of_results;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::experiment::Experiment;
+use seedbed_runner::registry::Registry;
 
 use self::clocks::Offset;
 use self::launcher::Launched;

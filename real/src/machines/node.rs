@@ -6,9 +6,9 @@ use std::path::Path;
 
 use anyhow::{Context, Error, bail};
 use seedbed_contract::NodeId;
-use seedbed_runner::__private::unpack_experiment;
-use seedbed_runner::run::Registry;
-use seedbed_runtime::host::ExitReason;
+use seedbed_runner::experiment::machines::unpack_experiment;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::host::ExitReason;
 
 use super::echo::Echo;
 use super::folders::{ENDING, NODE_FILE, PREPARED, RUN, Run};

@@ -22,7 +22,7 @@ pub(super) const PING_EVERY: Duration = Duration::from_millis(100);
 
 /// The build of this program, which includes the version of its Python.
 pub(super) fn build() -> String {
-    seedbed_framework::__private::build().map_or_else(|| "unknown".into(), |hash| hash.to_string())
+    seedbed_framework::commands::repeated::build().map_or_else(|| "unknown".into(), |hash| hash.to_string())
 }
 
 /// From the command to an agent.
@@ -83,7 +83,7 @@ pub(super) enum Ending {
 }
 
 pub(super) fn send(to: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
-    let mut frame = postcard::to_extend(value, vec![0; 4]).map_err(io::Error::other)?;
+    let mut frame = postcard::serialize_with_flavor(value, vec![0; 4]).map_err(io::Error::other)?;
     let length = u32::try_from(frame.len() - 4).map_err(io::Error::other)?;
     frame[..4].copy_from_slice(&length.to_le_bytes());
     to.write_all(&frame)?;

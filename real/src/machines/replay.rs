@@ -12,15 +12,18 @@ use seedbed_contract::{
     ActiveFault, BlobId, BlobState, CommandId, Duration, EffectOf, Input, Keys, Life, NodeId, Observation,
     Subject, Time, View,
 };
-use seedbed_runner::__private::{drain_ended_requests, note_fault, warn_of_results};
-use seedbed_runner::run::driver::{Conditions, Evidence, PreparedRun, caught};
-use seedbed_runner::run::{RunFailure, RunGuarantee, RunOutcome};
-use seedbed_runtime::__private::{has_entries_of, open_with_offsets};
-use seedbed_runtime::recording::{Recorded, Recordings, Timeline};
-use seedbed_sim::__private::is_stopped;
+use seedbed_runner::common::panics::caught;
+use seedbed_runner::common::remarks::warn_of_results;
+use seedbed_runner::common::run_failure::{RunFailure, RunGuarantee};
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::execution::conditions::Conditions;
+use seedbed_runner::execution::no_effect::Evidence;
+use seedbed_runner::execution::prepared_run::PreparedRun;
 use seedbed_sim::fault::{Action, Lasting, Timed};
 use seedbed_sim::network::Traffic;
 use seedbed_sim::{Down, JobRunner, RecordedLife, Replaying, Setup, Tally, Watch, World};
+use seedbed_transport::recording::timeline::open_with_offsets;
+use seedbed_transport::recording::{Recorded, Recordings, Timeline};
 
 use super::journal::{Entry, Journal, Known, SentSignal};
 use super::typed::{Clients, TypedClients, config_of};
@@ -95,13 +98,14 @@ pub(super) fn run<P: Subject>(
     traffic.unheard = traffic.sent.saturating_sub(traffic.delivered);
     let evidence = Evidence { generators: &journal.impacts, messages: &[], sent: traffic.sent, usage: None };
     let unused = plan.unused(&evidence, &observer);
-    let (mut findings, undecided) = observer.finish(outcome.end, traffic, tally);
+    let RunOutcome { mut findings, requests, failure: undecided, .. } =
+        observer.finish(outcome.end, traffic, tally);
     unused.into_iter().for_each(|unused| unused.note(&mut findings));
     // Nobody has counted them.
     findings.numbers.remove("records_lost");
     let broken = conditions.finish(outcome.failure.is_none());
     let failure = outcome.failure.take().or(undecided);
-    let mut outcome = RunOutcome { findings, broken, failure, ..outcome };
+    let mut outcome = RunOutcome { findings, requests, broken, failure, ..outcome };
     if let Some(warning) = journal.overload.or(is_late.then_some(LATE_TIMERS)) {
         crate::engine::note_overload(&mut outcome, &plan.rules, warning.into());
     }
@@ -137,7 +141,7 @@ impl<P: Subject> Replay<'_, P> {
             let has_stepped = match *entry {
                 Entry::Reply(id, _) if !self.witness.answered.contains(&id) => self.step(*at + self.slack)?,
                 Entry::Fault(Action::Crash { .. }, Some(SentSignal { node, life, .. }))
-                    if has_entries_of(&self.timeline, node, life) =>
+                    if self.timeline.has_entries_of(node, life) =>
                 {
                     self.step(Time::MAX)?
                 }
@@ -196,7 +200,7 @@ impl<P: Subject> Replay<'_, P> {
             Recorded::Step(step, input) => {
                 if let (Input::Timer { .. }, Some(due)) = (&input, self.replaying.next_timer(node))
                     && due > self.last_resume
-                    && !is_stopped(&witness.faults.lasting, node)
+                    && !witness.faults.lasting.keeps_stopped(node)
                 {
                     self.timers = (self.timers.0 + 1, self.timers.1 + at.0.saturating_sub(due.0));
                 }
@@ -294,12 +298,12 @@ impl<P: Subject> Replay<'_, P> {
             }
             _ => {}
         }
-        note_fault(&mut witness.clients.observer, action, &witness.faults.view(self.replaying.world()));
+        witness.clients.observer.on_fault(action, &witness.faults.view(self.replaying.world()));
     }
 
     fn look(&mut self) {
         let view = self.witness.faults.view(self.replaying.world());
-        drain_ended_requests(&mut self.witness.clients.observer, &view);
+        self.witness.clients.observer.drain_ended_requests(Some(&view));
         self.conditions.look(&self.witness.clients.observer.probe, &view);
     }
 }
@@ -330,8 +334,8 @@ impl<P: Subject> Watch<P> for Witness<'_, P> {
     fn stepped(&mut self, world: &World<P>, node: NodeId, _: &VecDeque<EffectOf<P>>) {
         self.clients.observer.read_meters(node, &self.faults.view(world));
     }
-    fn true_kind(&mut self, kind: &'static str) {
-        self.clients.observer.true_kind(kind);
+    fn next_message(&mut self, message: &P::Message, from: NodeId, blob: Option<&seedbed_contract::Blob>) {
+        self.clients.observer.next_message(message, from, blob);
     }
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {
         self.traffic.sent += 1;
@@ -393,7 +397,7 @@ impl<P: Subject> View<P> for WithFaults<'_, P> {
         self.linked(from, to) && !self.is_frozen(from) && !self.is_frozen(to)
     }
     fn is_frozen(&self, node: NodeId) -> bool {
-        self.state(node).is_some() && is_stopped(&self.faults.lasting, node)
+        self.state(node).is_some() && self.faults.lasting.keeps_stopped(node)
     }
     fn blob(&self, node: NodeId, id: BlobId) -> Option<BlobState> {
         View::blob(self.world, node, id)

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use seedbed_contract::{CommandId, Keys, NodeId, Subject, Time};
-use seedbed_runner::__private::initial_log;
-use seedbed_runner::run::RunOutcome;
-use seedbed_runner::run::driver::{ClientTarget, Observer, Plan, PreparedRun};
-use seedbed_runtime::__private::{scenario_value, value_of_scenario};
-use seedbed_runtime::recording::About;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::execution::observer::Observer;
+use seedbed_runner::execution::prepared_run::PreparedRun;
+use seedbed_runner::plan::Plan;
+use seedbed_runner::workload::client_target::ClientTarget;
 use seedbed_sim::fault::Scene;
+use seedbed_transport::http::hosted_node::{scenario_value, value_of_scenario};
+use seedbed_transport::recording::About;
 use serde_json::Value;
 
 use super::journal::Known;
@@ -86,7 +88,7 @@ impl<P: Subject> OnMachines for PreparedRun<P> {
                 policies.boot::<P>(&config, node),
                 node,
                 &keys,
-                initial_log(self).into(),
+                self.initial_log().into(),
                 Time::ZERO,
             )
         };
@@ -98,7 +100,7 @@ impl<P: Subject> OnMachines for PreparedRun<P> {
     }
 
     fn host(&self, seed: u64, mut plan: NodePlan, start: Start) -> Result<NodeRunner> {
-        let initial_log = initial_log(self).iter().map(postcard::to_allocvec).collect::<Result<_, _>>()?;
+        let initial_log = self.initial_log().iter().map(postcard::to_vec).collect::<Result<_, _>>()?;
         plan.scenario = Some(ScenarioLife { start, initial_log });
         let (config, jobs) = (config_of(self, seed), crate::registration::jobs_of(self));
         Ok(NodeRunner::new::<P>(config, self.description.policies(), self.about(), None, jobs, &Plain, &plan))

@@ -1,6 +1,6 @@
-//! The model version of a recorded run. `About` is frozen, so it is a comment after the parameters.
+//! The model version of a recorded run. A recording stores it as a comment after its parameters.
 
-use seedbed_runtime::recording::About;
+use seedbed_transport::recording::About;
 
 const PREFIX: &str = "# model: ";
 

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{CommandId, Duration, Effect, EffectOf, Input, InputOf, NodeId, Subject, Time};
-use seedbed_runner::run::driver::RecordedCommand;
+use seedbed_runner::workload::later_commands::RecordedCommand;
 use seedbed_sim::{Down, Watch, World};
 
 /// A job that a recorded node has done.

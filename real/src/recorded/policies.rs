@@ -1,8 +1,8 @@
-//! The custom policies of a recording. `About` is frozen, so they are a comment after its parameters, as its seeds are before them.
+//! The custom policies of a recording. It stores them as comments after its parameters, and its seeds before them.
 
 use seedbed_contract::policy::{Identity, Policies};
 use seedbed_runner::scenario::PolicySpec;
-use seedbed_runtime::recording::About;
+use seedbed_transport::recording::About;
 
 const PREFIX: &str = "# policy: ";
 

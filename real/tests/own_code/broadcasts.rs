@@ -1,8 +1,9 @@
 //! Crashes between sends, and the fault model crash-stop, on the broadcasts of the textbooks.
 
 use seedbed::library::*;
-use seedbed::scenarios::hunt::{Search, shrink, try_crashpoints};
-use seedbed::scenarios::run::{Engine, unjudged};
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::remarks::unjudged;
+use seedbed_runner::hunt::{Search, shrink, try_crashpoints};
 
 use crate::fixture::{Setting, violations};
 
@@ -110,7 +111,7 @@ fn a_shrunk_file_of_crash_stop_leaves_the_crashed_node_down_and_shows_the_views(
     for logs in [false, true] {
         let setting = crash_stop(&format!("params.logs = {logs}"));
         let found = setting.hunt(300).expect("nobody relays");
-        let text = shrink(&setting.target(), &found.case, &found.failure).text;
+        let text = shrink(&setting.target(), &found.case, &found.failure, &Default::default(), &|_| ()).text;
         assert!(text.contains(r#"leave_down = "0""#), "{text}");
         let outcome =
             Setting::of::<Broadcast<true>>(&text.replace(r#"protocol = "it""#, "")).run(Engine::Sim);
@@ -127,7 +128,7 @@ fn shrinking_a_saved_file_does_not_keep_the_losses_of_a_crash_without_the_crash(
         ]"#,
     );
     let case = setting.target().seed(0);
-    let text = shrink(&setting.target(), &case, &case.failure().unwrap()).text;
+    let text = shrink(&setting.target(), &case, &case.failure().unwrap(), &Default::default(), &|_| ()).text;
     assert!(text.contains(r#"kind = "crash""#), "{text}");
 }
 

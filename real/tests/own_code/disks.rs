@@ -1,7 +1,7 @@
 //! Unsynced writes, timers that wait for a sync, and halts, on both engines.
 
 use seedbed::library::*;
-use seedbed::scenarios::run::Engine;
+use seedbed_runner::common::engine::Engine;
 
 use crate::fixture::{run_until, violations, with_library};
 

@@ -10,8 +10,12 @@ use seedbed::contract::{
     Check, Context, Duration, Findings, Input, InputOf, Metric, Never, NodeId, Observation, Probe, Protocol,
     Subject, Time, View, Wire, unknown_condition,
 };
-use seedbed::scenarios::run::{Experiment, Options, Registry, Request, RunGuarantee, Seeds, run_all};
 use seedbed::{choice, settings};
+use seedbed_runner::batch::run_all;
+use seedbed_runner::common::run_failure::RunGuarantee;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::{Experiment, Request, Seeds};
+use seedbed_runner::registry::Registry;
 use serde::{Deserialize, Serialize};
 
 settings! {
@@ -262,7 +266,8 @@ fn a_known_flaw_names_a_run_that_shows_it_and_where_it_is() {
 
 #[test]
 fn a_real_run_is_as_strict_with_names() {
-    use seedbed::scenarios::run::{Scratch, run_all_real};
+    use seedbed_runner::batch::run_all_real;
+    use seedbed_runner::common::scratch::Scratch;
 
     let scratch = Scratch::new().expect("a folder for stores");
     for (slip, told) in SLIPS {

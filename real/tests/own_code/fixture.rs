@@ -4,9 +4,15 @@ use std::path::Path;
 
 use seedbed::Library;
 use seedbed::opaque::Program;
-use seedbed::scenarios::format::Document;
-use seedbed::scenarios::hunt::{Finding, Search, Target};
-use seedbed::scenarios::run::{Engine, Experiment, Options, Registry, Request, RunOutcome, Scratch, Source};
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::common::scratch::Scratch;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::format::Document;
+use seedbed_runner::hunt::{Finding, Search, Target};
+use seedbed_runner::registry::Registry;
 
 /// A scenario whose protocol is called `it`.
 pub(crate) struct Setting {

@@ -8,9 +8,12 @@ use seedbed::contract::{
     Bar, Context, Duration, Ending, Findings, Input, InputOf, Lanes, Never, NodeId, Observation, Probe,
     Protocol, Subject, Time, View, Wire,
 };
-use seedbed::reports;
-use seedbed::scenarios::run::{Experiment, Options, Registry, Request, run_all};
 use seedbed::settings;
+use seedbed_reports as reports;
+use seedbed_runner::batch::run_all;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::registry::Registry;
 use serde::{Deserialize, Serialize};
 
 settings! {

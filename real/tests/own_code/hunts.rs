@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use seedbed::contract::*;
-use seedbed::scenarios::explain::Side;
-use seedbed::scenarios::hunt::{Search, shrink};
-use seedbed::scenarios::run::{Engine, Registry, RunOutcome};
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::explain::Side;
+use seedbed_runner::hunt::{Search, shrink};
+use seedbed_runner::registry::Registry;
 
 use crate::clients::registry;
 use crate::fixture::{Setting, run_until, violations};
@@ -35,7 +37,7 @@ fn a_hunt_leaves_a_minority_down_on_request_and_its_page_opens_at_the_unanswered
     assert!(Setting::new(registry(), &scenario).hunt(200).is_none());
     let setting = Setting::new(registry(), &format!("{scenario}hunt.faults = ['claimed', 'minority-down']"));
     let found = setting.hunt(500).expect("the protocol needs all nodes");
-    let shrunk = shrink(&setting.target(), &found.case, &found.failure);
+    let shrunk = shrink(&setting.target(), &found.case, &found.failure, &Default::default(), &|_| ());
     assert!(shrunk.text.contains("leave_down"), "{}", shrunk.text);
     let trace = serde_json::to_value(Side::Run(shrunk.case).end().unwrap()).unwrap();
     assert_eq!(trace["events"][trace["focus"].as_u64().unwrap() as usize]["sort"], "command");
@@ -135,7 +137,10 @@ fn a_finding_names_the_settings_that_it_needs_and_no_others() {
     let found = setting.hunt(300).expect("half of the timeout is too early");
     let changed = r#"params.wait from "600ms" to "300ms""#;
     assert!(setting.target().changes(&found.case).contains(&changed.into()));
-    assert_eq!(shrink(&setting.target(), &found.case, &found.failure).changes, [changed]);
+    assert_eq!(
+        shrink(&setting.target(), &found.case, &found.failure, &Default::default(), &|_| ()).changes,
+        [changed]
+    );
 }
 
 #[test]

@@ -1,10 +1,12 @@
 //! Byzantine faults, and hunts with them. All messages take 1 ms.
 
-use seedbed::scenarios::explain::Side;
-use seedbed::scenarios::hunt::shrink;
-use seedbed::scenarios::run::{Engine, Registry, RunOutcome};
 use seedbed_core_elections::raft::Raft;
 use seedbed_core_elections::swim::Swim;
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::explain::Side;
+use seedbed_runner::hunt::shrink;
+use seedbed_runner::registry::Registry;
 
 use crate::fixture::{Setting, violations};
 use crate::voting::{assert_refused, lines, run, setting};
@@ -137,7 +139,8 @@ fn a_hunt_finds_nothing_with_as_many_liars_as_the_protocol_tolerates() {
 fn one_more_liar_is_found_by_twins_alone_and_shrunk_to_a_file_that_fails() {
     let setting_of_hunt = hunted("liars = 2, behaviours = ['twins'], faults = []");
     let finding = setting_of_hunt.hunt(1000).unwrap();
-    let shrunk = shrink(&setting_of_hunt.target(), &finding.case, &finding.failure);
+    let shrunk =
+        shrink(&setting_of_hunt.target(), &finding.case, &finding.failure, &Default::default(), &|_| ());
     assert!(shrunk.lines <= 6 && shrunk.text.contains("behaviour = \"twins\""), "{}", shrunk.text);
     let again = run(&shrunk.text.replace("protocol = \"it\"", ""));
     assert_eq!(violations(&again).first(), Some(&shrunk.failure.message.as_str()));
@@ -190,7 +193,7 @@ fn shrinking_keeps_a_mark_of_the_file_that_the_failure_does_not_need() {
     )
     .unwrap();
     let (target, case) = (setting.target(), setting.target().seed(0));
-    let shrunk = shrink(&target, &case, &case.failure().unwrap());
+    let shrunk = shrink(&target, &case, &case.failure().unwrap(), &Default::default(), &|_| ());
     assert!(shrunk.text.contains("kind = \"byzantine\"\ntarget = \"0\"\n\n"), "{}", shrunk.text);
 }
 

@@ -5,10 +5,12 @@ use std::sync::{Arc, Mutex};
 
 use seedbed::contract::{self, Context, Input, InputOf, Never, Protocol, Subject};
 use seedbed::library::*;
-use seedbed::scenarios::explain::Side;
-use seedbed::scenarios::hunt::{Search, crashpoints, shrink};
-use seedbed::scenarios::run::panics::Panic;
-use seedbed::scenarios::run::{Engine, Registry, RunGuarantee};
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::panics::Panic;
+use seedbed_runner::common::run_failure::RunGuarantee;
+use seedbed_runner::explain::Side;
+use seedbed_runner::hunt::{Search, crashpoints, shrink};
+use seedbed_runner::registry::Registry;
 
 use crate::fixture::{Setting, run_until, violations, with_library};
 use crate::glue::Node;
@@ -26,7 +28,7 @@ fn the_template_holds_and_its_bug_is_found_shrunk_and_explained_at_the_stale_rea
     let setting = register("params.hasty = true");
     let found = setting.hunt(3000).expect("the bug is found");
     assert_eq!(found.failure.check, "linearizable");
-    let shrunk = shrink(&setting.target(), &found.case, &found.failure);
+    let shrunk = shrink(&setting.target(), &found.case, &found.failure, &Default::default(), &|_| ());
     assert!(shrunk.lines <= 6, "{}", shrunk.text);
     let trace = Side::Run(shrunk.case).end().unwrap();
     let story: Vec<_> = trace.story().collect();

@@ -7,8 +7,12 @@ use seedbed::contract::{
     Answer, Context, Dice, Duration, Input, InputOf, Never, NodeId, Protocol, Subject, Turn,
 };
 use seedbed::history::{Action, Operation, Outcome};
-use seedbed::scenarios::run::{Engine, Experiment, Options, Registry, Request, RunOutcome};
 use seedbed::settings;
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::registry::Registry;
 use serde::{Deserialize, Serialize};
 
 settings! {
@@ -161,7 +165,7 @@ fn the_real_engine_judges_what_clients_see() {
     };
     let run = |text: &str| {
         let experiment = load("real", text, Engine::Real).unwrap_or_else(|report| panic!("{report}"));
-        let scratch = seedbed::scenarios::run::Scratch::new().expect("a folder for stores");
+        let scratch = seedbed_runner::common::scratch::Scratch::new().expect("a folder for stores");
         violations(&experiment.points[0].ready.run_real(0, &scratch)).len()
     };
     assert_eq!(run(&scenario("0s")), 0);

@@ -1,7 +1,7 @@
 //! A flood over overlays, with and without the bandwidth of nodes.
 
 use seedbed::library::*;
-use seedbed::scenarios::run::Engine;
+use seedbed_runner::common::engine::Engine;
 
 use crate::fixture::{Setting, with_library};
 

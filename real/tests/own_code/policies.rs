@@ -5,9 +5,15 @@ use std::sync::Arc;
 
 use seedbed::contract::policy::{Call, Decision, Factory, Instance, Key, Meter, Policies, Policy, Scope};
 use seedbed::contract::*;
-use seedbed::scenarios::format::Document;
-use seedbed::scenarios::hunt::shrink;
-use seedbed::scenarios::run::{Engine, Experiment, Options, Registry, Request, RunOutcome, Scratch, Source};
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::common::scratch::Scratch;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::format::Document;
+use seedbed_runner::hunt::shrink;
+use seedbed_runner::registry::Registry;
 use serde::{Deserialize, Serialize};
 
 use crate::fixture::{Setting, run_until};
@@ -282,7 +288,8 @@ fn a_failure_names_place_and_input_and_its_shrunk_file_keeps_the_policy() {
         assert!(message.ends_with(&format!("`striding`, with the input {input}")), "{message}");
         let setting = Setting::new(registry(), &format!("{SMALL}{text}"));
         let found = setting.hunt(10).unwrap();
-        let shrunk = shrink(&setting.target(), &found.case, &found.failure).text;
+        let shrunk =
+            shrink(&setting.target(), &found.case, &found.failure, &Default::default(), &|_| ()).text;
         let again = Setting::new(registry(), &shrunk.replace("protocol = \"it\"", ""));
         assert!(again.target().seed(0).failure().unwrap().message.contains(cause), "{shrunk}");
     }

@@ -83,7 +83,13 @@ fn a_hunt_keeps_the_newcomers_of_a_run_that_it_shrinks() {
         fault = [{ kind = 'join', target = 'late', at = '1s' }]\nhunt.faults = ['pause']";
     let setting = setting(scenario).unwrap();
     let finding = setting.hunt(20).unwrap();
-    let shrunk = seedbed::scenarios::hunt::shrink(&setting.target(), &finding.case, &finding.failure);
+    let shrunk = seedbed_runner::hunt::shrink(
+        &setting.target(),
+        &finding.case,
+        &finding.failure,
+        &Default::default(),
+        &|_| (),
+    );
     let again = crate::voting::setting(&shrunk.text.replace("protocol = \"it\"", "")).unwrap();
     assert_eq!(
         again.target().seed(0).failure().map(|it| it.check).as_deref(),

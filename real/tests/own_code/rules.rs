@@ -7,8 +7,11 @@ use seedbed::contract::{
     Check, Context, Dice, Duration, Input, InputOf, Never, NodeId, Observation, Probe, Protocol, Subject,
     Turn, View,
 };
-use seedbed::scenarios::run::{Experiment, Options, Registry, Request, RunOutcome};
 use seedbed::settings;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::registry::Registry;
 use serde::Serialize;
 
 settings! {

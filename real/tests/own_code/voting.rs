@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use seedbed::contract::ready::{self, Claim};
 use seedbed::contract::*;
-use seedbed::scenarios::run::{Engine, Registry, RunOutcome};
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::registry::Registry;
 use serde::{Deserialize, Serialize};
 
 use crate::fixture::Setting;

@@ -11,7 +11,7 @@ pub const METRIC_SEPARATOR: &str = ";";
 
 /// The metrics and formulas in the `y` of a chart. Names in quotes and the labels of points may contain the separator.
 #[must_use]
-pub fn split_metrics(y: &str) -> Vec<&str> {
+pub(crate) fn split_metrics(y: &str) -> Vec<&str> {
     let mut closing = None;
     let is_separator = move |letter: char| {
         closing = match (closing, letter) {

@@ -36,7 +36,8 @@ pub(crate) use finding::{Finding, finding};
 pub(crate) use graph::{Graph, degrees};
 pub(crate) use measure::Measure;
 pub(crate) use metrics::of_single_metrics;
-pub use metrics::{METRIC_SEPARATOR, share_axis, split_metrics};
+pub(crate) use metrics::split_metrics;
+pub use metrics::{METRIC_SEPARATOR, share_axis};
 pub(crate) use scene::Words;
 pub(crate) use title::{key_in_words, title_of};
 

@@ -8,8 +8,6 @@ mod verdict;
 use crate::broken;
 use crate::censored::{self, Censored};
 use crate::data::{Data, complete, is_one_point};
-use crate::folder::read_rows;
-use crate::requests::RequestTables;
 use crate::rows::{About, Column, Parameter, Role, Run, Verdict};
 use crate::samples::{self, Samples};
 use crate::stats::{Contrast, Evidence, Interval, KolmogorovSmirnov, Pool, RunFigures};
@@ -123,14 +121,7 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
         return Err(Error::Apart(format!("expected 2 to {FOLDERS_MAX} folders, found {}", dirs.len())));
     }
     let experiments = dirs.iter().map(|dir| Experiment::read(dir)).collect::<Result<Vec<_>>>()?;
-    let requests = dirs.iter().map(|dir| RequestTables::read(dir)).collect::<Result<Vec<_>>>()?;
-    let mut data = Vec::new();
-    for ((experiment, requests), dir) in experiments.iter().zip(&requests).zip(dirs) {
-        data.push(
-            Data::of(experiment, samples::of_experiment(experiment, &read_rows(dir)?))
-                .with_requests(requests),
-        );
-    }
+    let data: Vec<Data<'_>> = experiments.iter().map(Data::new).collect();
     let mut notes = Vec::new();
     for (letter, experiment) in ('A'..).zip(&experiments) {
         let runs = experiment.runs.len();

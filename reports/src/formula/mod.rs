@@ -113,11 +113,6 @@ impl Formula {
         self.root.value(of).filter(|value| value.is_finite())
     }
 
-    /// The same, but a quotient of something by zero is infinite, and so beyond any bound.
-    pub fn value_or_infinity(&self, of: &dyn Fn(&str, &[Place]) -> Option<f64>) -> Option<f64> {
-        self.root.value(of).filter(|value| !value.is_nan())
-    }
-
     /// The places of its first name.
     pub(crate) fn first_places(&self) -> &[Place] {
         let mut first: Option<&[Place]> = None;

@@ -71,7 +71,7 @@ impl Unit {
     }
 
     /// Whether it counts or compares, and measures neither time nor size.
-    pub fn is_plain(&self) -> bool {
+    pub(crate) fn is_plain(&self) -> bool {
         (self.time, self.size) == (0, 0)
     }
 

@@ -167,8 +167,6 @@ pub(crate) fn window(chart: &Chart) -> RangeInclusive<f64> {
 }
 
 impl RequestTables {
-    pub(crate) const EMPTY: &Self = &Self { counts: Vec::new(), marks: Vec::new(), steps: Vec::new() };
-
     /// Counts requests, with the reason if they have failed. [`place`](Self::place) names their run.
     pub fn add_count(&mut self, workload: u32, kind: &str, reason: String, requests: u64) {
         self.counts.push(RequestCount { point: 0, seed: 0, workload, kind: kind.into(), reason, requests });

@@ -224,7 +224,7 @@ fn squared_error(values: &[f64]) -> Option<f64> {
 
 /// Corrects p-values for their number: Holm, Scandinavian Journal of Statistics 6 (1979). The probability that one of
 /// them is below 0.05 by chance is then at most 0.05.
-pub fn holm(p_values: &[Option<f64>]) -> Vec<Option<f64>> {
+pub(crate) fn holm(p_values: &[Option<f64>]) -> Vec<Option<f64>> {
     let mut ranked: Vec<(f64, usize)> =
         p_values.iter().zip(0..).filter_map(|(p, at)| Some(((*p)?, at))).collect();
     ranked.cold_sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));

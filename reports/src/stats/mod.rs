@@ -8,18 +8,19 @@ mod contrast;
 mod evidence;
 mod family;
 mod permutation;
-pub(crate) mod pool;
+pub mod pool;
 mod ranked;
 mod ranks;
 mod smirnov;
 mod student;
 
-pub use contrast::{Contrast, Estimate, Test, contrast, holm};
+pub(crate) use contrast::holm;
+pub use contrast::{Contrast, Estimate, Test, contrast};
 pub(crate) use evidence::{Evidence, RunFigures, Standing};
 pub use pool::Pool;
 pub(crate) use ranked::Ranked;
-pub use smirnov::{KolmogorovSmirnov, kolmogorov_smirnov};
-pub use student::student_quantile;
+pub use smirnov::KolmogorovSmirnov;
+pub(crate) use student::student_quantile;
 
 /// A confidence interval: its low and its high end. An end is infinite if there are too few values to bound it.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -38,7 +39,7 @@ impl Interval {
 }
 
 /// The share of repeated experiments whose intervals contain the true value.
-pub const CONFIDENCE: f64 = 0.95;
+pub(crate) const CONFIDENCE: f64 = 0.95;
 
 /// A p-value below this is significant.
 const SIGNIFICANCE: f64 = 0.05;
@@ -62,7 +63,7 @@ pub fn mean(values: &[f64]) -> Option<f64> {
 }
 
 /// The sample standard deviation (divided by n - 1); `None` below two values.
-pub fn standard_deviation(values: &[f64]) -> Option<f64> {
+pub(crate) fn standard_deviation(values: &[f64]) -> Option<f64> {
     let mean = mean(values)?;
     let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
     (values.len() > 1).then(|| (squares / (values.len() - 1) as f64).sqrt())
@@ -95,7 +96,7 @@ pub fn quantile(ascending: &[f64], p: f64) -> Option<f64> {
 
 /// The half-width of the Dvoretzky-Kiefer-Wolfowitz 95 % band around the empirical distribution function of
 /// `n` independent values, with Massart's constant (Annals of Probability 18, 1990).
-pub fn dkw_half_width(n: usize) -> f64 {
+pub(crate) fn dkw_half_width(n: usize) -> f64 {
     (libm::log(2.0 / (1.0 - CONFIDENCE)) / (2.0 * n.max(1) as f64)).sqrt()
 }
 

@@ -159,7 +159,7 @@ impl Pool {
     }
 
     /// Whether every run gave exactly one value.
-    pub fn is_one_per_run(&self) -> bool {
+    pub(crate) fn is_one_per_run(&self) -> bool {
         self.len() == self.runs
     }
 
@@ -174,7 +174,7 @@ impl Pool {
     }
 
     /// The standard deviation of all values.
-    pub fn standard_deviation(&self) -> Option<f64> {
+    pub(crate) fn standard_deviation(&self) -> Option<f64> {
         self.exact.standard_deviation.or_else(|| standard_deviation(self.ascending()))
     }
 
@@ -236,13 +236,6 @@ impl Pool {
             *value = convert(*value);
         }
         self
-    }
-
-    /// The same values, each as if from a run of its own.
-    pub fn apart(&self) -> Pool {
-        let finished = self.ascending().iter().map(|value| (std::slice::from_ref(value), &[][..]));
-        let unfinished = self.unfinished().iter().map(|value| (&[][..], std::slice::from_ref(value)));
-        Pool::censored(finished.chain(unfinished))
     }
 
     /// The value of a rank, from 1, among all values.

@@ -14,7 +14,7 @@ pub struct KolmogorovSmirnov {
 }
 
 /// Compares two samples of independent values; `None` if one is empty.
-pub fn kolmogorov_smirnov(a: &[f64], b: &[f64]) -> Option<KolmogorovSmirnov> {
+pub(crate) fn kolmogorov_smirnov(a: &[f64], b: &[f64]) -> Option<KolmogorovSmirnov> {
     if a.is_empty() || b.is_empty() {
         return None;
     }

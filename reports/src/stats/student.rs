@@ -7,7 +7,7 @@ const STEPS_MAX: usize = 200;
 /// The `p`-quantile of Student's t with `df` degrees of freedom; `p` in (0, 1), `df` positive.
 ///
 /// Solved with Newton's method inside a shrinking bracket, to about 1e-12 of its value.
-pub fn student_quantile(p: f64, df: f64) -> f64 {
+pub(crate) fn student_quantile(p: f64, df: f64) -> f64 {
     if p < 0.5 {
         return -student_quantile(1.0 - p, df);
     }

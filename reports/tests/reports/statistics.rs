@@ -2,7 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use seedbed_reports::__private::{RunValues, gather, thin, thinned_of_mut};
+use seedbed_reports::samples::{RunValues, gather};
+use seedbed_reports::thinning::thin;
 use seedbed_reports::*;
 
 /// Knuth's linear congruential generator of MMIX.
@@ -41,8 +42,7 @@ fn written(name: &str, experiment: &Experiment) -> PathBuf {
 fn thinned(name: &str, runs: &[Vec<f64>], most: usize, timeout: f64) -> PathBuf {
     let columns =
         vec![column("x", Role::Sample), column("x.n", Role::Metric), column("x.mean", Role::Metric)];
-    let (mut experiment, mut verdicts) =
-        (Experiment { columns, ..Experiment::default() }, Verdicts::default());
+    let mut experiment = Experiment { columns, ..Experiment::default() };
     for (seed, all) in (0..).zip(runs) {
         let (finished, censored): (Vec<f64>, _) =
             all.iter().map(|it| it.min(timeout)).partition(|it| *it < timeout);
@@ -51,11 +51,9 @@ fn thinned(name: &str, runs: &[Vec<f64>], most: usize, timeout: f64) -> PathBuf 
         let (samples, rows) = thin(0, seed, &[("x", RunValues::new(finished, censored))], most);
         assert!(samples.len() <= most);
         experiment.samples.extend(samples);
-        thinned_of_mut(&mut verdicts).extend(rows);
+        experiment.thinned.extend(rows);
     }
-    let dir = written(name, &experiment);
-    verdicts.write(&dir).unwrap();
-    dir
+    written(name, &experiment)
 }
 
 fn summary(rendered: &Rendered) -> &Summary {

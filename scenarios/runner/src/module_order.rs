@@ -21,7 +21,6 @@ const ORDER: &[&str] = &[
     "explore",
     "hunt",
     "explain",
-    "run",
 ];
 const UNORDERED: [&str; 3] = ["lib", "module_order", "testing"];
 
@@ -33,7 +32,7 @@ struct Import<'a> {
 }
 
 const EXCEPTIONS: [Import<'_>; 4] = [
-    // The released method `Ready::model` returns a model, which needs the protocol's type. No later module knows that type.
+    // `Ready::model` returns a model, which needs the protocol's type. No later module knows that type.
     Import { file: "execution/ready.rs", module: "explore" },
     // An experiment owns its worker processes, so that they outlive one batch and also serve hunts.
     Import { file: "experiment/mod.rs", module: "batch" },

@@ -1,7 +1,7 @@
 //! Requests of the system, or of who sits at the terminal, to stop.
 
 #[cfg(unix)]
-pub(crate) mod nohup;
+pub mod nohup;
 
 use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};

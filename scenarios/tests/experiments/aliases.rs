@@ -2,10 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use seedbed_core::election::raft::Raft;
-use seedbed_scenarios::deploy::{ClusterPlan, Home, NodePlan, ServiceTable};
-use seedbed_scenarios::format::Document;
-use seedbed_scenarios::run::{Experiment, Registry, Request, Source};
+use seedbed_core_elections::raft::Raft;
+use seedbed_real::deploy::{ClusterPlan, Home, NodePlan, ServiceTable};
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::format::Document;
+use seedbed_runner::registry::Registry;
 
 fn pairs(sets: &[&str]) -> Vec<(String, String)> {
     sets.iter()
@@ -22,7 +24,7 @@ fn read_with(registry: &Registry, text: &str, sets: &[&str]) -> Result<Experimen
 }
 
 fn read(text: &str, sets: &[&str]) -> Result<Experiment, String> {
-    read_with(&Registry::ours(), text, sets)
+    read_with(&seedbed_full::protocols::built_in(), text, sets)
 }
 
 /// The value of a parameter at each point.
@@ -97,7 +99,7 @@ fn both_spellings_at_once_are_refused() {
 
 #[test]
 fn a_protocol_of_ones_own_keeps_its_name() {
-    let registry = Registry::ours().with::<Raft>("tasks");
+    let registry = seedbed_full::protocols::built_in().with::<Raft>("tasks");
     let experiment = read_with(&registry, "params.tasks.pre_vote = false", &["protocol=tasks"]).unwrap();
     assert_eq!(experiment.scenario().protocol.value, "tasks");
     assert_eq!(values(&experiment, "pre_vote"), ["false"]);
@@ -122,7 +124,8 @@ fn empty_folder(name: &str) -> PathBuf {
 fn cloud(folder: &Path, services: &str, sets: &[&str]) -> Result<ClusterPlan, String> {
     let path = folder.join("cloud.toml");
     std::fs::write(&path, format!("nodes = 3\nservice = {{ {services} }}")).expect("a file of the test");
-    ClusterPlan::load(&path, &pairs(sets), &Registry::ours()).map_err(|report| report.to_string())
+    ClusterPlan::load(&path, &pairs(sets), &seedbed_full::protocols::built_in())
+        .map_err(|report| report.to_string())
 }
 
 fn names(services: &ServiceTable) -> Vec<String> {
@@ -151,7 +154,7 @@ fn services_get_stored_names_unless_they_are_ones_own() {
 #[test]
 fn a_service_keeps_the_name_that_its_data_have() {
     let folder = empty_folder("aliases-data");
-    let registry = Registry::ours();
+    let registry = seedbed_full::protocols::built_in();
     let home = Home::at(&folder);
     for services in ["services = {}", "functions.protocol = 'functions'"] {
         home.settle(&cloud(&folder, services, &[]).unwrap(), &registry).unwrap();

@@ -2,14 +2,19 @@
 
 use std::path::Path;
 
-use seedbed_scenarios::deploy::{ClusterPlan, Home, NodePlan};
-use seedbed_scenarios::library::{CLUSTERS, SCENARIOS, find};
-use seedbed_scenarios::run::{Experiment, Registry, Request};
+use seedbed_real::deploy::{ClusterPlan, Home, NodePlan};
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::library::find;
+use seedbed_scenarios::{CLUSTERS, SCENARIOS};
 
 #[test]
 fn every_scenario_loads_by_its_name_with_the_files_that_it_names() {
     for scenario in SCENARIOS {
-        let loaded = Experiment::load(Path::new(scenario.name), &Registry::ours(), Request::default());
+        let loaded = Experiment::load(
+            Path::new(scenario.name),
+            &seedbed_full::protocols::built_in(),
+            Request::default(),
+        );
         let experiment = loaded.unwrap_or_else(|report| panic!("{report}"));
         assert_eq!(experiment.name(), scenario.name);
     }
@@ -23,7 +28,7 @@ fn a_scenario_of_ones_own_can_name_a_built_in_map() {
     let own = find(SCENARIOS, "quickstart").expect("it is there").text;
     for (map, is_found) in [("data/aws-one-way-ms.csv", true), ("data/none.csv", false)] {
         std::fs::write(&path, own.replace("data/aws-one-way-ms.csv", map)).unwrap();
-        let loaded = Experiment::load(&path, &Registry::ours(), Request::default());
+        let loaded = Experiment::load(&path, &seedbed_full::protocols::built_in(), Request::default());
         assert_eq!(loaded.is_ok(), is_found, "{map}: {:?}", loaded.err().map(|report| report.to_string()));
     }
 }
@@ -32,7 +37,7 @@ fn a_scenario_of_ones_own_can_name_a_built_in_map() {
 fn every_cluster_loads_by_its_name() {
     assert!(CLUSTERS.len() >= 3);
     for cluster in CLUSTERS {
-        let plan = ClusterPlan::load(Path::new(cluster.name), &[], &Registry::ours());
+        let plan = ClusterPlan::load(Path::new(cluster.name), &[], &seedbed_full::protocols::built_in());
         assert!(plan.is_ok(), "{}: {}", cluster.name, plan.unwrap_err());
     }
 }
@@ -41,7 +46,7 @@ fn every_cluster_loads_by_its_name() {
 fn members_share_a_secret_that_is_drawn_once() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("secret");
     let _ = std::fs::remove_dir_all(&folder);
-    let (home, registry) = (Home::at(&folder), Registry::ours());
+    let (home, registry) = (Home::at(&folder), seedbed_full::protocols::built_in());
     let _lock = home.lock().unwrap();
     let path = folder.join("pair.toml");
     let secrets = |text: &str| -> Vec<String> {

@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use seedbed_reports::Direction;
-use seedbed_scenarios::format::Document;
-use seedbed_scenarios::run::{Experiment, Registry, Request, Source};
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::format::Document;
 
 use crate::machines::{assert_near, mean};
 use crate::probes::{experiment, findings};
@@ -148,7 +149,8 @@ fn a_misspelt_name_is_refused_with_the_right_one() {
     ] {
         let document = Document::parse("scenario", &format!("{TWO_JOBS}{reader}")).expect("TOML");
         let source = Source::of(document, Path::new("scenario"));
-        let Err(report) = Experiment::read(&source, &Registry::ours(), Request::default()) else {
+        let Err(report) = Experiment::read(&source, &seedbed_full::protocols::built_in(), Request::default())
+        else {
             panic!("`{reader}` is accepted");
         };
         assert!(report.to_string().contains(&format!("did you mean `{meant}`")), "{report}");

@@ -3,8 +3,8 @@
 
 use std::fmt::Write;
 
-use seedbed_core::contract::{Dice, Keys, Life, NodeId};
-use seedbed_scenarios::run::{Registry, Replay, replay};
+use seedbed_contract::{Dice, Keys, Life, NodeId};
+use seedbed_runner::batch::supervise::{Replay, replay};
 
 use crate::probes::experiment;
 
@@ -31,7 +31,7 @@ const FAULTS: &[&str] = &[
 fn draw(protocol: &str, own: &str, command: &str, seed: u64) -> String {
     let keys = Keys::from_seed(seed);
     let dice = &mut Dice::new(&keys, NodeId(0), Life(0), 0);
-    let conditions = Registry::ours().find(protocol).unwrap().conditions();
+    let conditions = seedbed_full::protocols::built_in().find(protocol).unwrap().conditions();
     let nodes = 5 + dice.below(5);
     let mut text = format!(
         r#"protocol = "{protocol}"

@@ -6,13 +6,22 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::Arc;
 
-use seedbed_core::contract::settings::{Node, Problems};
-use seedbed_core::contract::{Blob, Effect, EffectOf, Machine, Moment, NodeId, Protocol, Subject};
-use seedbed_core::replication::{EmbedsLog, Entry, Group, Payload, Record};
-use seedbed_core::{access, cache, kv, objects, scheduler, services};
-use seedbed_scenarios::run::driver::{Driver, Encoding, Prepare, PreparedRun};
-use seedbed_scenarios::run::{Engine, Options, Registry, RunOutcome, Scratch};
-use seedbed_scenarios::scenario::{PastSpec, Scenario};
+use seedbed_contract::settings::{Node, Problems};
+use seedbed_contract::{Blob, Effect, EffectOf, Machine, Moment, NodeId, Protocol, Subject};
+use seedbed_core_cache as cache;
+use seedbed_core_files as objects;
+use seedbed_core_functions as services;
+use seedbed_core_kv as kv;
+use seedbed_core_log::{EmbedsLog, Entry, Group, Payload, Record};
+use seedbed_core_tasks as scheduler;
+use seedbed_core_users as access;
+use seedbed_runner::common::engine::Engine;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::common::scratch::Scratch;
+use seedbed_runner::execution::driver::{Driver, Prepare};
+use seedbed_runner::execution::prepared_run::{Encoding, Options, PreparedRun};
+use seedbed_runner::registry::Registry;
+use seedbed_runner::scenario::{PastSpec, Scenario};
 use seedbed_sim::{Watch, World};
 
 use crate::probes::experiment_with;
@@ -121,8 +130,7 @@ impl<P: Subject, M: Machine> Driver<P> for Checker<P, M> {
 }
 
 fn check<P: Subject, M: Machine>(checker: Checker<P, M>, points: &[Vec<(&str, &str)>], runs: u64) {
-    let registry =
-        Registry::default().register(|registry| registry.with_driver("checked", Arc::new(checker)));
+    let registry = Registry::default().with_driver("checked", Arc::new(checker));
     let mut seed = std::env::var("LAW_SEED").map_or(0, |seed| seed.parse().expect("a number"));
     let scratch = Scratch::new().expect("a folder");
     for sets in points {

@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use seedbed_scenarios::run::{Experiment, Options, Registry, Request, RunOutcome, Seeds};
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::{Experiment, Request, Seeds};
 use seedbed_sim::fault::Profile;
 
 const PROFILE: &str =
@@ -22,7 +24,8 @@ fn load(name: &str, text: &str, sets: &[(&str, &str)]) -> Result<Experiment, Str
         file(&format!("{name}.toml"), &format!("protocol = \"raft\"\nrun.duration = \"10min\"\n{text}"));
     let sets = sets.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
     let request = Request { sets, seeds: Some(Seeds(0..1)), ..Request::default() };
-    Experiment::load(&path, &Registry::ours(), request).map_err(|report| report.to_string())
+    Experiment::load(&path, &seedbed_full::protocols::built_in(), request)
+        .map_err(|report| report.to_string())
 }
 
 fn outcomes(experiment: &Experiment) -> Vec<RunOutcome> {
@@ -113,11 +116,10 @@ fn what_makes_no_churn_is_told_at_its_line() {
     }
 }
 
-#[cfg(feature = "real")]
 #[test]
 fn the_real_engine_takes_churn() {
-    use seedbed_scenarios::real::Scratch;
-    use seedbed_scenarios::run::Engine;
+    use seedbed_real::engine::Scratch;
+    use seedbed_runner::common::engine::Engine;
 
     file("real.csv", "node,down_s,up_s\n0,3600,5400\n");
     let text = "protocol = \"raft\"\n[run]\nduration = \"2500ms\"\n\
@@ -126,8 +128,8 @@ fn the_real_engine_takes_churn() {
     let run = |text: &str| {
         let path = file("real.toml", text);
         let request = Request { engine: Engine::Real, seeds: Some(Seeds(0..1)), ..Request::default() };
-        let experiment =
-            Experiment::load(&path, &Registry::ours(), request).unwrap_or_else(|report| panic!("{report}"));
+        let experiment = Experiment::load(&path, &seedbed_full::protocols::built_in(), request)
+            .unwrap_or_else(|report| panic!("{report}"));
         let outcome = experiment.points[0].ready.run_real(0, &Scratch::new().unwrap());
         assert_eq!(outcome.failure, None);
         struck(&outcome).into_iter().map(|(_, kind, node)| (kind, node)).collect::<Vec<_>>()

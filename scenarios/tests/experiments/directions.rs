@@ -1,15 +1,14 @@
 //! Which values of a metric win a comparison.
 
-use seedbed_core::contract::MetricKind;
+use seedbed_contract::MetricKind;
 use seedbed_reports::Direction::{Higher, Lower};
-use seedbed_scenarios::run::Registry;
 
 use crate::probes::experiment;
 
 #[test]
 fn every_built_in_metric_has_a_direction() {
     let mut missing = Vec::new();
-    for (protocol, entry) in Registry::ours().entries() {
+    for (protocol, entry) in seedbed_full::protocols::built_in().entries() {
         for metric in entry.metrics() {
             if matches!(metric.yields, MetricKind::Number | MetricKind::Samples)
                 && entry.directions().of(metric.name).is_none()

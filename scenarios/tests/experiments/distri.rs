@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use seedbed_scenarios::run::{Experiment, Options, Registry, Request, run_all};
+use seedbed_runner::batch::run_all;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::{Experiment, Request};
 
 type Numbers = BTreeMap<&'static str, f64>;
 
@@ -21,7 +23,7 @@ fn runs(name: &str, servers: u32, clients: u32, more: &str) -> Vec<Numbers> {
 fn numbers(name: &str, text: &str) -> Vec<Numbers> {
     let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("distri {name}.toml"));
     std::fs::write(&path, text).expect("a file of the test");
-    let experiment = Experiment::load(&path, &Registry::ours(), Request::default());
+    let experiment = Experiment::load(&path, &seedbed_full::protocols::built_in(), Request::default());
     let experiment = experiment.unwrap_or_else(|report| panic!("{report}"));
     let run = |seed| experiment.points[0].ready.run(seed, Options::default()).findings.numbers;
     (0..3).map(run).collect()
@@ -129,7 +131,7 @@ fn each_system_of_the_scenario_runs_alone() {
     for (system, charts) in [("faithful", true), ("merging", true), ("fixed", false)] {
         let sets = vec![("system".to_owned(), system.to_owned())];
         let request = Request { sets, is_quick: true, ..Request::default() };
-        let experiment = Experiment::load(&path, &Registry::ours(), request);
+        let experiment = Experiment::load(&path, &seedbed_full::protocols::built_in(), request);
         let experiment = experiment.unwrap_or_else(|report| panic!("{system}: {report}"));
         let results = run_all(&experiment, &|_| {});
         assert_eq!(results.tally.broken_checks, 0, "{system}");

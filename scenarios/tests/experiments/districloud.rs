@@ -2,14 +2,15 @@
 
 use std::path::Path;
 
-use seedbed_core::contract::Findings;
-use seedbed_scenarios::run::{Experiment, Options, Registry, Request};
+use seedbed_contract::Findings;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::{Experiment, Request};
 
 /// What a scenario comes to with each of this number of seeds.
 fn runs(name: &str, seeds: u64, text: &str) -> Vec<Findings> {
     let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("districloud {name}.toml"));
     std::fs::write(&path, text).expect("a file of the test");
-    let experiment = Experiment::load(&path, &Registry::ours(), Request::default());
+    let experiment = Experiment::load(&path, &seedbed_full::protocols::built_in(), Request::default());
     let experiment = experiment.unwrap_or_else(|report| panic!("{report}"));
     (0..seeds).map(|seed| experiment.points[0].ready.run(seed, Options::default()).findings).collect()
 }

@@ -2,9 +2,12 @@
 
 use std::sync::Arc;
 
-use seedbed_core::contract::*;
-use seedbed_scenarios::format::Document;
-use seedbed_scenarios::run::{CheckOutcome, Experiment, Registry, Replay, Request, Source, replay};
+use seedbed_contract::*;
+use seedbed_runner::batch::judgement::CheckOutcome;
+use seedbed_runner::batch::supervise::{Replay, replay};
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::format::Document;
 use serde::Serialize;
 
 settings! {
@@ -83,7 +86,7 @@ const CHECK: &str = "check = [{ check = 'bounded-state' }]\n";
 
 fn read(text: &str) -> Result<Experiment, String> {
     let source = Source::of(Document::parse("scenario", text).expect("TOML"), "scenario".as_ref());
-    let registry = Registry::ours().with::<Ticker>("ticker");
+    let registry = seedbed_full::protocols::built_in().with::<Ticker>("ticker");
     Experiment::read(&source, &registry, Request::default()).map_err(|report| report.to_string())
 }
 

@@ -4,7 +4,9 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
-use seedbed_scenarios::run::{Experiment, Options, Registry, Request, RunGuarantee, Seeds};
+use seedbed_runner::common::run_failure::RunGuarantee;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::{Experiment, Request, Seeds};
 
 /// What may stand in place of any value.
 const EXTREMES: &[&str] = &[
@@ -40,7 +42,7 @@ const EXTREMES: &[&str] = &[
     "[\"all\"]",
     "{}",
     "{ distribution = \"pareto\", scale = \"1ns\", alpha = 0.001, cap = \"36500d\" }",
-    "{ law = \"exponential\", mean = \"0s\" }",
+    "{ distribution = \"exponential\", mean = \"0s\" }",
     "{ distribution = \"normal\", mean = \"0s\", sd = \"36500d\", shift = \"36500d\", min = \"36500d\" }",
 ];
 
@@ -63,7 +65,9 @@ fn run(path: &Path, text: &str) -> bool {
     std::fs::write(path, text).expect("a file of the test");
     let sets = vec![("run.events_max".to_owned(), EVENTS_MAX.to_owned())];
     let request = Request { sets, seeds: Some(Seeds(7..8)), ..Request::default() };
-    let Ok(experiment) = Experiment::load(path, &Registry::ours(), request) else { return false };
+    let Ok(experiment) = Experiment::load(path, &seedbed_full::protocols::built_in(), request) else {
+        return false;
+    };
     let point = &experiment.points[0];
     if point.scenario.cluster.nodes > 1_000 {
         return false;

@@ -1,8 +1,8 @@
 //! What only runs with many nodes, or with many idle steps, show.
 
-use seedbed_core::contract::Findings;
-use seedbed_runner::__private::note_on_idle_timers;
-use seedbed_scenarios::run::{Runs, Shard, run_some};
+use seedbed_contract::Findings;
+use seedbed_runner::batch::run_some;
+use seedbed_runner::batch::runs::{Runs, Shard};
 
 use crate::probes::{experiment, findings, outcome};
 
@@ -109,7 +109,7 @@ fn nodes_beyond_the_limit_of_the_catalogue_give_a_warning() {
     for (nodes, is_beyond) in [("1024", false), ("1025", true)] {
         let text = "protocol = \"files\"\nrun.duration = \"35s\"\nparams.heartbeat = \"10s\"";
         let findings = outcome(text, &[("cluster.nodes", nodes)]).findings;
-        assert_eq!(findings.words.values().any(|word| word.contains("first 1024 nodes")), is_beyond);
+        assert_eq!(findings.remarks.warnings.iter().any(|text| text.contains("first 1024 nodes")), is_beyond);
     }
 }
 
@@ -122,7 +122,7 @@ fn only_a_long_idle_run_names_its_timers() {
         );
         let mut runs = Runs::default();
         runs.add(run_some(&experiment, &runs.missing(&experiment, Shard::WHOLE), &|_| (), &|_| ())).unwrap();
-        note_on_idle_timers(&runs)
+        runs.note_on_idle_timers()
     };
     assert_eq!(note("1min"), None);
     let line = note("1h").unwrap();

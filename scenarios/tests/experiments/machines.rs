@@ -1,7 +1,7 @@
 //! The scheduler on the machines of a scenario, in cases whose figures follow by hand.
 
-use seedbed_core::contract::Findings;
-use seedbed_scenarios::run::run_all;
+use seedbed_contract::Findings;
+use seedbed_runner::batch::run_all;
 
 use crate::probes::{experiment, findings};
 

@@ -21,6 +21,7 @@ mod large_clusters;
 mod late_receipts;
 mod laws;
 mod machines;
+mod message_kinds;
 mod one_run;
 mod own_consensus;
 mod own_crdts;
@@ -31,12 +32,10 @@ mod probes;
 mod raft_options;
 mod reports;
 mod retries;
-#[cfg(feature = "real")]
 #[path = "../../../tests/support/slow_motion.rs"]
 mod slow_motion;
 mod storage_workloads;
 mod sync_metrics;
 mod sync_workloads;
 mod templates;
-mod true_kinds;
 mod warm_up;

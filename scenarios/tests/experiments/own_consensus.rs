@@ -4,7 +4,7 @@
 mod template;
 
 use seedbed_core_kv::custom::Node;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 type Mine = Node<template::MyAlgorithm>;
 
@@ -20,7 +20,7 @@ const BESIDE_KV: &str = r#"
 "#;
 
 fn with_rivals(name: &'static str) -> Registry {
-    Registry::from(seedbed_scenarios::run::Registry::ours()).with::<Mine>(name)
+    seedbed_full::protocols::built_in().with::<Mine>(name)
 }
 
 #[test]

@@ -7,7 +7,6 @@ use std::collections::HashMap;
 
 use seedbed_core_crdt::models::{self, CounterOperation, Model};
 use seedbed_core_crdt::{Crdt, Origin, Replica};
-use seedbed_runner::run::Registry;
 use serde::{Deserialize, Serialize};
 
 use crate::own_elections::message_of;
@@ -16,7 +15,7 @@ use crate::own_elections::message_of;
 fn the_template_passes_its_test_and_its_scenario() {
     type Mine = Replica<template::MyAlgorithm>;
     seedbed::property_test::<Mine>("my-algorithm", 25);
-    let registry = |name| Registry::from(seedbed_scenarios::run::Registry::ours()).with::<Mine>(name);
+    let registry = |name| seedbed_full::protocols::built_in().with::<Mine>(name);
     seedbed::Check::of_file("../framework/template/crdt/scenario.toml".as_ref(), registry)
         .quick()
         .seeds(0..2);

@@ -11,9 +11,8 @@ use seedbed::contract::ready::Vote;
 use seedbed::contract::{
     Check, Context, Declarations, Duration, Effect, Input, InputOf, NodeId, Subject, Time, Wire,
 };
-use seedbed::sim::{JobRunner, Setup, World};
 use seedbed_core_elections::custom::{Config, Election, Node};
-use seedbed_runner::run::Registry;
+use seedbed_sim::{JobRunner, Setup, World};
 use serde::{Deserialize, Serialize};
 
 pub(crate) fn message_of(test: impl FnOnce() + UnwindSafe) -> String {
@@ -24,7 +23,7 @@ pub(crate) fn message_of(test: impl FnOnce() + UnwindSafe) -> String {
 fn the_template_passes_its_test_and_its_scenario() {
     type Mine = Node<template::MyAlgorithm>;
     seedbed::property_test::<Mine>("my-algorithm", 100);
-    let registry = |name| Registry::from(seedbed_scenarios::run::Registry::ours()).with::<Mine>(name);
+    let registry = |name| seedbed_full::protocols::built_in().with::<Mine>(name);
     seedbed::Check::of_file("../framework/template/election/scenario.toml".as_ref(), registry)
         .quick()
         .seeds(0..2);
@@ -171,11 +170,11 @@ fn one_call_finds_a_broken_rule_and_tells_its_story() {
 
 #[test]
 fn a_run_warns_that_nobody_names_a_leader_unless_faults_explain_it() {
-    let registry = seedbed_scenarios::run::Registry::ours().with::<Node<Voting>>("voting");
+    let registry = seedbed_full::protocols::built_in().with::<Node<Voting>>("voting");
     let warns = |faults: &str| {
         let scenario = "protocol = 'voting'\ncluster.nodes = 3\nrun.duration = '5s'\nparams.usurps = true";
         let experiment = crate::probes::experiment_with(&registry, scenario, &[("fault", faults)]);
-        let tables = seedbed_scenarios::run::run_all(&experiment, &|_| ()).tables;
+        let tables = seedbed_runner::batch::run_all(&experiment, &|_| ()).tables;
         tables.warnings().any(|warning| warning.contains("named a leader"))
     };
     assert!(warns("[]"));

@@ -11,7 +11,6 @@ use seedbed::contract::{CommandId, Context, Input, InputOf, Never, NodeId, Wire}
 use seedbed_core_crdt::custom::{Change, Config, Envelope, Node, Reply, SyncProtocol, UpdateIds};
 use seedbed_core_crdt::models::{self, CounterOperation, Event, SequenceOperation};
 use seedbed_core_crdt::{Crdt, Measure, Origin, Replica};
-use seedbed_runner::run::Registry;
 use serde::{Deserialize, Serialize};
 
 use crate::own_elections::message_of;
@@ -22,7 +21,7 @@ type Rumours = Node<rumour::MyAlgorithm>;
 #[test]
 fn the_deltas_pass_their_test_and_their_scenario() {
     seedbed::property_test::<Delta>("my-algorithm", 15);
-    let registry = |name| Registry::from(seedbed_scenarios::run::Registry::ours()).with::<Delta>(name);
+    let registry = |name| seedbed_full::protocols::built_in().with::<Delta>(name);
     seedbed::Check::of_file("../framework/template/sync/delta/scenario.toml".as_ref(), registry)
         .quick()
         .seeds(0..2);

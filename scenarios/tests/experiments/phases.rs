@@ -3,8 +3,10 @@
 use std::path::Path;
 
 use seedbed_reports::{Experiment as Tables, Value};
-use seedbed_scenarios::format::Document;
-use seedbed_scenarios::run::{Experiment, Registry, Request, Source, run_all};
+use seedbed_runner::batch::run_all;
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::format::Document;
 
 /// Elections whose leader crashes every ten seconds, with two groups of clients.
 const SCENARIO: &str = r#"
@@ -33,7 +35,7 @@ fn run(sets: &[(&str, &str)]) -> Tables {
     let sets = sets.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
     let source = Source::of(document, Path::new("scenario"));
     let request = Request { sets, ..Request::default() };
-    let experiment = Experiment::read(&source, &Registry::ours(), request);
+    let experiment = Experiment::read(&source, &seedbed_full::protocols::built_in(), request);
     run_all(&experiment.unwrap_or_else(|report| panic!("{}", report.render(false))), &|_| ()).tables
 }
 

@@ -2,12 +2,17 @@
 
 use std::path::Path;
 
-use seedbed_core::contract::Findings;
-use seedbed_scenarios::format::Document;
-use seedbed_scenarios::run::{Experiment, Registry, Replay, Request, RunOutcome, Source, replay, unjudged};
+use seedbed_contract::Findings;
+use seedbed_runner::batch::supervise::{Replay, replay};
+use seedbed_runner::common::remarks::unjudged;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::format::Document;
+use seedbed_runner::registry::Registry;
 
 pub(crate) fn experiment(text: &str, sets: &[(&str, &str)]) -> Experiment {
-    experiment_with(&Registry::ours(), text, sets)
+    experiment_with(&seedbed_full::protocols::built_in(), text, sets)
 }
 
 pub(crate) fn experiment_with(registry: &Registry, text: &str, sets: &[(&str, &str)]) -> Experiment {

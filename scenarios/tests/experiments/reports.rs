@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use seedbed_reports as reports;
-use seedbed_scenarios::run::{Experiment, Registry, Request, Runs, run_all};
+use seedbed_runner::batch::run_all;
+use seedbed_runner::batch::runs::Runs;
+use seedbed_runner::experiment::{Experiment, Request};
 
 /// Raft without faults, on three and on five nodes.
 const RAFT: &str = r#"
@@ -19,7 +21,8 @@ fn folder(name: &str) -> PathBuf {
 fn load(name: &str, keys: &str) -> Result<Experiment, String> {
     let path = folder(name).with_extension("toml");
     std::fs::write(&path, format!("{RAFT}{keys}")).expect("a file of the test");
-    Experiment::load(&path, &Registry::ours(), Request::default()).map_err(|report| report.to_string())
+    Experiment::load(&path, &seedbed_full::protocols::built_in(), Request::default())
+        .map_err(|report| report.to_string())
 }
 
 /// Runs the scenario with further keys, and draws its folder.
@@ -55,7 +58,10 @@ fn both_sides_of_a_bound_may_be_formulas() {
     );
     // More seeds or a merge judge the runs of a folder once more.
     let experiment = load("bounds", &keys).expect("it was read before");
-    let again = Runs::of_tables(&tables, &experiment).expect("they are its runs").results(&experiment).tables;
+    let again = Runs::of_tables(&tables, &reports::Verdicts::default(), &experiment)
+        .expect("they are its runs")
+        .results(&experiment)
+        .tables;
     assert_eq!((again.runs, again.checks, again.violations), (tables.runs, tables.checks, tables.violations));
 }
 
@@ -128,8 +134,8 @@ fn a_timeline_has_a_lane_for_each_idle_node() {
     let sets =
         [("rule", "FIFO"), ("size", "20 nodes, 100 tasks")].map(|(key, value)| (key.into(), value.into()));
     let request = Request { is_quick: true, sets: sets.into(), ..Request::default() };
-    let experiment =
-        Experiment::load(&path, &Registry::ours(), request).unwrap_or_else(|report| panic!("{report}"));
+    let experiment = Experiment::load(&path, &seedbed_full::protocols::built_in(), request)
+        .unwrap_or_else(|report| panic!("{report}"));
     let tables = run_all(&experiment, &|_| {}).tables;
     assert!(tables.spans.iter().filter(|span| span.state.is_empty()).count() > 1, "FIFO leaves nodes idle");
     let chart =

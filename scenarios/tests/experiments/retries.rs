@@ -1,7 +1,5 @@
 //! Clients with `attempts`, and links that retransmit: both behave like deployed ones.
 
-use seedbed_scenarios::run::Registry;
-
 use crate::machines::told;
 use crate::probes::findings;
 
@@ -17,7 +15,7 @@ const LINEARIZABLE: (&str, &str) = ("check", "[{ check = 'linearizable' }]");
 
 #[test]
 fn no_built_in_protocol_is_accused_of_what_its_clients_repeat() {
-    let registry = Registry::ours();
+    let registry = seedbed_full::protocols::built_in();
     // These two run the user's programs.
     for (protocol, entry) in registry.entries().filter(|(name, _)| !["program", "servers"].contains(name)) {
         let mut checks: Vec<&str> = entry.checks().iter().map(|check| check.name).collect();

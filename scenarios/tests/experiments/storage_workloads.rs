@@ -1,6 +1,7 @@
 //! Downloads, zones and losses of `files`, in cases whose figures follow by hand.
 
-use seedbed_scenarios::run::{run_all, unjudged};
+use seedbed_runner::batch::run_all;
+use seedbed_runner::common::remarks::unjudged;
 
 use crate::machines::{assert_near, mean, told};
 use crate::probes::{experiment, findings};

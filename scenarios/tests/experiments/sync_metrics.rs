@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use seedbed_core::contract::Findings;
-use seedbed_scenarios::run::{Experiment, Options, Registry, Request, Seeds};
+use seedbed_contract::Findings;
+use seedbed_runner::execution::prepared_run::Options;
+use seedbed_runner::experiment::{Experiment, Request, Seeds};
 
 const SEEDS: u64 = 16;
 /// The 99.5 % quantile of Student's t with 15 degrees of freedom.
@@ -16,8 +17,8 @@ pub(crate) fn runs(name: &str, scenario: &str) -> Vec<Findings> {
     let path = folder.join(format!("{name}.toml"));
     std::fs::write(&path, format!("protocol = \"documents\"\n{scenario}")).expect("a file of the test");
     let request = Request { seeds: Some(Seeds(0..SEEDS)), ..Request::default() };
-    let experiment =
-        Experiment::load(&path, &Registry::ours(), request).unwrap_or_else(|report| panic!("{report}"));
+    let experiment = Experiment::load(&path, &seedbed_full::protocols::built_in(), request)
+        .unwrap_or_else(|report| panic!("{report}"));
     let run = |seed| {
         let outcome = experiment.points[0].ready.run(seed, Options::default());
         assert_eq!(outcome.failure, None);

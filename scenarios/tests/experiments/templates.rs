@@ -5,10 +5,10 @@ use std::path::Path;
 use seedbed::Check;
 use seedbed::contract::policy::{Bench, Policy};
 use seedbed_core_files::policy::ChunkerPolicy;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 fn ours() -> Registry {
-    seedbed_scenarios::run::Registry::ours().into()
+    seedbed_full::protocols::built_in()
 }
 
 macro_rules! templates {

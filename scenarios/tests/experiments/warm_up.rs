@@ -1,7 +1,7 @@
 //! Each metric leaves out the warm-up or says otherwise, and the figures of one run agree with each other.
 
-use seedbed_core::contract::{Findings, MetricKind};
-use seedbed_scenarios::run::{Registry, run_all};
+use seedbed_contract::{Findings, MetricKind};
+use seedbed_runner::batch::run_all;
 
 use crate::probes::{experiment, findings};
 
@@ -41,7 +41,7 @@ fn sum(findings: &Findings, metric: &str) -> f64 {
 #[test]
 fn each_metric_leaves_out_the_warm_up_or_says_otherwise() {
     let mut faults = Vec::new();
-    for (protocol, entry) in Registry::ours().entries() {
+    for (protocol, entry) in seedbed_full::protocols::built_in().entries() {
         let scenario = format!(
             "protocol = '{protocol}'\nnetwork.traffic = true\n\
              fault = [{{ kind = 'crash', target = '3..4', at = '4s', lasts = '1s' }}]\n\

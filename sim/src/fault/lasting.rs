@@ -68,8 +68,16 @@ impl Lasting {
     }
 
     /// Whether the node has crashed and waits for its restart, or is left down.
-    pub(crate) fn keeps_down(&self, node: NodeId) -> bool {
+    #[doc(hidden)]
+    pub fn keeps_down(&self, node: NodeId) -> bool {
         self.crashed.contains(&node) || self.is_left_down(node)
+    }
+
+    /// Whether a crash or a pause covers the node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn keeps_stopped(&self, node: NodeId) -> bool {
+        self.keeps_down(node) || self.keeps_paused(node)
     }
 
     /// Whether a pause covers the node, which may be down.

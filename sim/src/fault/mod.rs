@@ -34,11 +34,14 @@ pub use lasting::Lasting;
 pub use profile::{Fit, Profile};
 pub use schedule::{Impact, Schedule};
 pub use selector::{Groups, Scene, Selector, SelectorError};
+#[doc(hidden)]
+pub use targets::Starts;
 pub use trace::{OUTAGES_MAX, Outage, Trace, TraceError};
 
 /// One effect of a fault on certain nodes, such as the crash of node 2.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
 pub enum Action {
     /// Stops a node. It loses its memory, and a part of its disk. The disk of a node that is down is struck, too.
     Crash {

@@ -243,6 +243,12 @@ impl Schedule {
         self.pop_step(&Targets { scene, starts: &() }, keys).actions
     }
 
+    /// [`pop`](Self::pop) for an engine that knows when its nodes start.
+    #[doc(hidden)]
+    pub fn pop_for_engine(&mut self, engine: &(impl Scene + super::Starts), keys: &Keys) -> Vec<Action> {
+        self.pop_step(&Targets { scene: engine, starts: engine }, keys).actions
+    }
+
     pub(crate) fn pop_step(&mut self, targets: &Targets<'_>, keys: &Keys) -> Step {
         while let Some((moment, due)) = self.due.pop_first() {
             if moment.phase < Phase::Handover && self.must_wait(&due, moment.at, targets, keys) {

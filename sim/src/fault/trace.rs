@@ -1,7 +1,9 @@
 //! Failure traces: recordings of the times at which nodes were down.
 
-use seedbed_contract::__private::{MomentColumns, Notes, read_rows, spell_dates};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::table::margins::read_rows;
+use seedbed_contract::table::notes::Notes;
+use seedbed_contract::table::numeric_dates::{MomentColumns, spell_dates};
 use seedbed_contract::{Duration, NodeId, Time};
 use seedbed_sort::ColdSort;
 use thiserror::Error;

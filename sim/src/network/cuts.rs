@@ -3,8 +3,8 @@
 use seedbed_contract::{Duration, NodeId, Roll};
 use serde::{Deserialize, Serialize};
 
+use super::TOTAL_LOSS;
 use super::link::complement;
-use crate::__private::TOTAL_LOSS;
 use crate::watch::Drop;
 
 /// A set of nodes, stored as bits.

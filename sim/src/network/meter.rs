@@ -1,10 +1,6 @@
 //! Counts messages and their bytes, by node and by kind.
 
-use seedbed_contract::ordered::OrderedMap;
-use serde::Serialize;
-
 use super::Passage;
-use super::kinds::kind_of;
 
 /// Messages and their bytes.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
@@ -30,43 +26,31 @@ pub struct Meter {
     pub from: Vec<Volume>,
     /// What was sent to each node.
     pub to: Vec<Volume>,
-    /// The names of the [kinds](super::kinds()) of messages.
-    pub kinds: &'static [&'static str],
+    /// The names of the [kinds](seedbed_contract::Wire::kinds) of messages.
+    pub kinds: Vec<&'static str>,
     /// The messages of each of these kinds.
     pub by_kind: Vec<Volume>,
-    /// Those of them that have a [true kind](seedbed_contract::Wire::true_kind), once more by that.
-    pub by_true_kind: OrderedMap<&'static str, Volume>,
 }
 
 impl Meter {
     /// Makes a meter that has counted nothing.
     #[must_use]
-    pub fn new(nodes: u32, kinds: &'static [&'static str]) -> Self {
+    pub fn new(nodes: u32, kinds: &[&'static str]) -> Self {
         let nothing = |count: usize| vec![Volume::default(); count];
         Self {
             from: nothing(nodes as usize),
             to: nothing(nodes as usize),
-            kinds,
+            kinds: kinds.to_vec(),
             by_kind: nothing(kinds.len()),
-            by_true_kind: OrderedMap::new(),
         }
     }
 
-    pub(crate) fn count(
-        &mut self,
-        passage: &Passage,
-        message: &impl Serialize,
-        true_kind: Option<&'static str>,
-    ) {
+    pub(crate) fn count(&mut self, passage: &Passage, kind: Option<&'static str>) {
         if passage.from == passage.to {
             return;
         }
         self.from[passage.from.0 as usize].add(passage.size);
         self.to[passage.to.0 as usize].add(passage.size);
-        if let Some(kind) = true_kind {
-            self.by_true_kind.entry(kind).or_default().add(passage.size);
-        }
-        let kind = kind_of(message);
         if let Some(place) = self.kinds.iter().position(|known| Some(*known) == kind) {
             self.by_kind[place].add(passage.size);
         }

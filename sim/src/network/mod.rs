@@ -2,7 +2,7 @@
 
 mod access;
 mod cuts;
-mod kinds;
+mod label;
 mod link;
 mod meter;
 mod retransmission;
@@ -11,19 +11,17 @@ mod scripted;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use seedbed_contract::{Duration, Lane, NodeId, Overlay, Roll};
+use seedbed_contract::{Duration, Lane, NodeId, Overlay, Roll, Time};
 use serde::{Deserialize, Serialize};
 
 pub use access::{Access, Sharing};
 pub(crate) use access::{Fair, StreamFlow, Ticket, Transfer, Transfers};
 pub use cuts::{Disturbance, NodeSet};
-pub(crate) use kinds::kind_of;
-pub use kinds::kinds;
+pub use label::{Labelled, label_of, labelled};
 pub use link::{Burst, Link, Passage, Reorder};
 pub use meter::{Meter, Volume};
 pub use scripted::{MessageRule, names};
 
-use crate::__private::TOTAL_LOSS;
 use crate::class::Classes;
 use crate::distribution::Distribution;
 use crate::fault::Schedule;
@@ -31,6 +29,10 @@ use crate::topology::Matrix;
 use crate::watch::Drop;
 use cuts::Disturbances;
 use link::LinkState;
+
+/// A probability of loss of 1.
+#[doc(hidden)]
+pub const TOTAL_LOSS: u64 = u64::MAX;
 
 /// The time that a message from a node to itself takes, in nanoseconds: 1 us.
 const LOOPBACK: u64 = 1_000;
@@ -218,9 +220,17 @@ impl Network {
     }
 
     /// Lets the links send lost messages again.
-    pub(crate) const fn begin_to_retransmit(&mut self) {
+    #[doc(hidden)]
+    pub const fn begin_to_retransmit(&mut self) {
         self.is_retransmitting = true;
         self.forgo_fast_path();
+    }
+
+    /// For another engine than the simulator: notes the end of a fault of links that has just begun, and that of all faults.
+    #[doc(hidden)]
+    pub fn plan_end_of_fault(&mut self, number: u64, faults: &Schedule, healing: Time) {
+        self.heals_at = healing.0;
+        self.plan_end(number, faults);
     }
 
     /// Notes when a fault of links will end, if that matters.
@@ -418,14 +428,19 @@ impl Network {
 
     /// The time that a client at one node needs to reach another one, or `None` if its message is lost. It takes no bandwidth, and
     /// changes the fate of no other message.
-    pub(crate) fn client_way(
+    #[doc(hidden)]
+    #[must_use]
+    pub fn client_delay(
         &self,
         roll: &Roll,
         draw: u64,
-        from: NodeId,
-        to: NodeId,
-        at: u64,
-    ) -> Option<u64> {
+        [from, to]: [NodeId; 2],
+        now: Time,
+    ) -> Option<Duration> {
+        self.client_way(roll, draw, from, to, now.0).map(Duration::from_nanos)
+    }
+
+    fn client_way(&self, roll: &Roll, draw: u64, from: NodeId, to: NodeId, at: u64) -> Option<u64> {
         let hold = self.link(self.identity(from), self.identity(to)).hold(roll, roll.next(roll.next(draw)));
         let latency = self.latency(roll, draw, from, to).saturating_add(hold);
         if !self.carries_messages(from, to) {
@@ -459,7 +474,8 @@ impl Network {
     }
 
     /// See `View::chance_of_drop`.
-    pub(crate) fn chance_of_drop(&self, from: NodeId, to: NodeId) -> f64 {
+    #[doc(hidden)]
+    pub fn chance_of_drop(&self, from: NodeId, to: NodeId) -> f64 {
         let (from, to) = (self.identity(from), self.identity(to));
         if self.is_retransmitting || !self.carries_messages(from, to) {
             0.0
@@ -506,12 +522,15 @@ impl Network {
     }
 
     /// Returns true if the link is not cut, and neither it nor a fault loses all messages.
-    pub(crate) fn carries_messages(&self, from: NodeId, to: NodeId) -> bool {
+    #[doc(hidden)]
+    pub fn carries_messages(&self, from: NodeId, to: NodeId) -> bool {
         let is_dead = self.link(self.identity(from), self.identity(to)).loss == TOTAL_LOSS;
         from == to || !(is_dead || self.disturbances.stops_all(from, to))
     }
 
-    pub(crate) fn has_dead_links(&self) -> bool {
+    /// Whether some link loses all its messages without a fault.
+    #[doc(hidden)]
+    pub fn has_dead_links(&self) -> bool {
         self.links.iter().any(|link| link.loss == TOTAL_LOSS)
     }
 
@@ -530,18 +549,6 @@ impl Network {
     pub fn heal_all(&mut self) {
         self.disturbances = Disturbances::default();
         self.scripted.clear();
-    }
-
-    /// The older name of [`heal`](Self::heal).
-    #[deprecated = "use `heal`"]
-    pub fn calm(&mut self, number: u64) -> bool {
-        self.heal(number)
-    }
-
-    /// The older name of [`heal_all`](Self::heal_all).
-    #[deprecated = "use `heal_all`"]
-    pub fn calm_all(&mut self) {
-        self.heal_all();
     }
 }
 

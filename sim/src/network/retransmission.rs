@@ -72,13 +72,21 @@ impl Network {
         Ok(Fate { delay: fate.delay.max(hold), again: fate.again.map(|again| again.max(hold)), ..fate })
     }
 
+    /// Whether a message that has just been sent is a retransmission, or waits for one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_held(&self, passage: &Passage, delay: u64) -> bool {
+        self.held_until(passage) >= passage.at.saturating_add(delay)
+    }
+
     /// The time before which no further message of this lane arrives.
     pub(crate) fn held_until(&self, passage: &Passage) -> u64 {
         self.connections.get(&(passage.from, passage.to, passage.lane)).map_or(0, Connection::held_until)
     }
 
     /// A node has stopped. Its connections retransmit nothing more, so the messages that wait for that are lost.
-    pub(crate) fn close_connections(&mut self, node: NodeId, now: u64) {
+    #[doc(hidden)]
+    pub fn close_connections(&mut self, node: NodeId, now: u64) {
         self.abandoned.retain(|(_, _, arrival)| *arrival >= now);
         for (&(from, to, _), connection) in &mut self.connections {
             if from == node || to == node {

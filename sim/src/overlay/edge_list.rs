@@ -8,8 +8,9 @@ mod titles;
 
 use std::collections::BTreeSet;
 
-use seedbed_contract::__private::{is_total, only_blanks_give_values};
 use seedbed_contract::import::ImportError;
+use seedbed_contract::table::separator::only_blanks_give_values;
+use seedbed_contract::table::summary::is_total;
 
 use super::GraphFile;
 

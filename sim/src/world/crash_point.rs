@@ -1,6 +1,5 @@
 //! A crash in the middle of a step.
 
-use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{Duration, Effect, EffectOf, NodeId, Protocol, Time};
 
 use super::World;
@@ -26,8 +25,8 @@ pub struct CrashPoint {
 impl CrashPoint {
     /// Whether an effect counts for [`effects`](Self::effects).
     pub fn counts<P: Protocol>(effect: &EffectOf<P>) -> bool {
-        match effect.decode() {
-            Decoded::Write { record, .. } | Ordinary(Effect::Persist { record, .. }) => !P::is_lazy(record),
+        match effect {
+            Effect::Write { record, .. } | Effect::Persist { record, .. } => !P::is_lazy(record),
             _ => true,
         }
     }

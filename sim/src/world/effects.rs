@@ -1,17 +1,15 @@
 //! Carries out the effects of a step, in order. Messages and replies that promise something wait for the
 //! disk.
 
-use seedbed_contract::reserved::Decoded;
 use seedbed_contract::{
-    Blob, BlobId, BlobInput, CommandId, Effect, EffectOf, Life, NodeId, Protocol, Purpose, Tag, Wire, frame,
+    Blob, BlobId, BlobInput, CommandId, Effect, Life, NodeId, Protocol, Purpose, Tag, Wire, frame,
 };
 
 use super::outgoing::Parcel;
 use super::{Body, NOBODY, Other, World};
-use crate::__private::WithKind;
 use crate::disk::{DiskCompletion, DurableEffect, GatedEffect, GatedTimer, record_size};
-use crate::network::{Fate, Passage};
-use crate::watch::{Drop, Watch, tell_true_kind};
+use crate::network::{Fate, Passage, labelled};
+use crate::watch::{Drop, Watch};
 
 /// The number of bits for a message's place within its step. A message's ordinal is its step and that place. So it needs no
 /// counter in the state of its node, and stays the same while the message waits for the disk.
@@ -43,6 +41,8 @@ impl<P: Protocol> World<P> {
 
     /// Carries out the effects that are left of a step. `ordinal` is that of its next message.
     #[inline(never)]
+    // Names an effect that the last arm would take.
+    #[warn(clippy::wildcard_enum_match_arm)]
     pub(super) fn carry_out_rest(
         &mut self,
         node: NodeId,
@@ -53,8 +53,6 @@ impl<P: Protocol> World<P> {
         let mut timers_set = 0;
         let mut log = self.log(node);
         while let Some(effect) = self.effects.pop_front() {
-            // Within an arm, the variant is known, and decoding is one comparison. Decoding before the match, or moving the
-            // effect as a whole, makes the compiler copy every effect, which costs 2 % of an event's instructions.
             match effect {
                 Effect::Send { to, durable, message, blob } => {
                     match if durable { log } else { Log::Durable } {
@@ -64,9 +62,7 @@ impl<P: Protocol> World<P> {
                     }
                     ordinal += 1;
                 }
-                Effect::SetTimer { timer, .. } if matches!(effect.decode(), Decoded::SetAfterSync { .. }) => {
-                    self.set_after_sync(node, timer, log)
-                }
+                Effect::SetAfterSync { timer } => self.set_after_sync(node, timer, log),
                 Effect::SetTimer { timer, after } => {
                     if log != Log::Durable {
                         self.cancel_after_sync(node, timer);
@@ -98,22 +94,13 @@ impl<P: Protocol> World<P> {
                     Log::Underway => self.gate(node, DurableEffect::Reply { id, reply }),
                     Log::Refused => {}
                 },
-                Effect::Persist { .. } | Effect::Checkpoint { .. } if log == Log::Refused => {}
-                Effect::Persist { tag, .. } => {
-                    let (part, syncing) = match effect.decode() {
-                        Decoded::Write { part, .. } => (part, Syncing::OnRequest),
-                        _ => (tag, Syncing::AtOnce),
-                    };
-                    let Effect::Persist { record, .. } = effect else { unreachable!() };
-                    if P::is_lazy(&record) {
-                        self.persist_lazily(node, part, record);
-                    } else if self.persist(node, part, record, syncing) {
-                        log = self.log(node);
-                    } else {
-                        log = Log::Refused;
-                    }
+                Effect::Persist { .. } | Effect::Write { .. } | Effect::Sync | Effect::Checkpoint { .. }
+                    if log == Log::Refused => {}
+                Effect::Persist { tag, record } => log = self.append(node, tag, record, Syncing::AtOnce, log),
+                Effect::Write { part, record } => {
+                    log = self.append(node, part, record, Syncing::OnRequest, log)
                 }
-                Effect::Checkpoint { .. } if matches!(effect.decode(), Decoded::Sync) => {
+                Effect::Sync => {
                     self.disk(node).sync_all();
                     self.commit_if_instant(node);
                     log = self.log(node);
@@ -127,11 +114,6 @@ impl<P: Protocol> World<P> {
                     log = self.log(node);
                 }
                 Effect::StoreBlob { tag, blob } => {
-                    // The reason borrows from an effect of its own, so that the one of the loop can stay in registers.
-                    let effect = EffectOf::<P>::StoreBlob { tag, blob: blob.clone() };
-                    if let Decoded::Halt { reason } = effect.decode() {
-                        return self.halt(node, reason, watch);
-                    }
                     let id = blob.id();
                     self.store_blob(node, tag, blob);
                     watch.blob_changed(self, node, id);
@@ -142,10 +124,24 @@ impl<P: Protocol> World<P> {
                     watch.blob_changed(self, node, id);
                 }
                 Effect::Run { job } => self.run_job(node, job),
+                Effect::Halt { reason } => return self.halt(node, &reason, watch),
+                _ => unreachable!("the engine knows each effect"),
             }
         }
         if log != Log::Durable {
             self.begin_sync(node);
+        }
+    }
+
+    /// Appends a record, and returns where the log stands afterwards.
+    fn append(&mut self, node: NodeId, part: Tag, record: P::Record, syncing: Syncing, before: Log) -> Log {
+        if P::is_lazy(&record) {
+            self.persist_lazily(node, part, record);
+            before
+        } else if self.persist(node, part, record, syncing) {
+            self.log(node)
+        } else {
+            Log::Refused
         }
     }
 
@@ -251,7 +247,7 @@ impl<P: Protocol> World<P> {
             return;
         }
         self.traffic.sent += 1;
-        tell_true_kind(watch, &message, self.identity(from), blob.as_ref());
+        watch.next_message(&message, self.identity(from), blob.as_ref());
         watch.sent(self, from, to, ordinal, &message);
         if to.0 >= self.setup.nodes {
             return self.drop_message(from, to, Drop::Lost, watch);
@@ -292,10 +288,10 @@ impl<P: Protocol> World<P> {
         let Passage { from, to, life, ordinal, .. } = parcel.passage;
         // Twins share the bandwidth and the traffic of their identity.
         let sender = self.identity(from);
-        let true_kind = parcel.message.true_kind(sender, parcel.blob.as_ref());
-        self.network.count((from, to), (life, ordinal), &WithKind(true_kind, &parcel.message));
+        let blob = parcel.blob.as_ref();
+        self.network.count((from, to), (life, ordinal), &labelled(&parcel.message, sender, blob));
         if let Some(meter) = self.network.meter_mut() {
-            meter.count(&Passage { from: sender, ..parcel.passage }, &parcel.message, true_kind);
+            meter.count(&Passage { from: sender, ..parcel.passage }, parcel.message.kind(sender, blob));
         }
         if let Some(outgoing) = self.outgoing.as_mut().filter(|_| self.network.needs_access(sender, to)) {
             outgoing.begin(sender, parcel);

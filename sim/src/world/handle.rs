@@ -8,7 +8,7 @@ use seedbed_contract::{
 use super::{Body, Event, NOBODY, Other, Route, World};
 use crate::distribution::Distribution;
 use crate::timers::Expiry;
-use crate::watch::{Drop, Watch, tell_true_kind};
+use crate::watch::{Drop, Watch};
 
 /// How many inputs may wait for a node that is held: messages and commands that come on top are lost.
 const INBOX_MAX: usize = 1 << 16;
@@ -77,7 +77,7 @@ impl<P: Protocol> World<P> {
         if self.modes.is_audit {
             self.digest.encode(message);
         }
-        tell_true_kind(watch, message, self.identity(from), blob);
+        watch.next_message(message, self.identity(from), blob);
         watch.delivered(self, from, to, message);
         true
     }

@@ -30,17 +30,17 @@ use std::collections::VecDeque;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
-use seedbed_contract::__private::Footprint;
-use seedbed_contract::__private::JobDemands;
+use seedbed_contract::footprint::Footprint;
+use seedbed_contract::hardware::JobDemands;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{
     CommandId, Duration, EffectOf, Keys, Life, Members, NodeId, Protocol, Purpose, Store, Subject, Time,
 };
 
-use crate::__private::MeasuredDigest;
 use crate::clock::{self, Clocks};
 use crate::cpu::CpuModel;
 use crate::digest::Digest;
+use crate::digest::MeasuredDigest;
 use crate::disk::DiskModel;
 use crate::distribution::Distribution;
 use crate::fault::{Lasting, Schedule, Timed};
@@ -105,9 +105,6 @@ pub struct JobRunner<P: Protocol> {
     /// Does a job and returns its outcome.
     pub perform: Perform<P>,
 }
-
-/// The older name of [`JobRunner`].
-pub type Services<P> = JobRunner<P>;
 
 /// A function that does a job and returns its outcome, or `None` if the job fails. It can read the blobs of
 /// the node.
@@ -197,7 +194,7 @@ pub struct World<P: Protocol> {
     policies: Policies,
     /// What a node finds on a new disk. It never changes, so it must not add a bound to the world's `UnwindSafe`.
     pub(crate) initial_log: AssertUnwindSafe<Arc<[P::Record]>>,
-    /// See [`drop_durable_records`](crate::__private::drop_durable_records).
+    /// See [`drop_durable_records`](Self::drop_durable_records).
     pub(crate) drops_durable_records: bool,
     job_runner: JobRunner<P>,
     /// See [`Subject::jobs_max`].
@@ -357,7 +354,38 @@ impl<P: Protocol> World<P> {
         self.policies = policies;
     }
 
-    pub(crate) fn upgrade_at(&mut self, from: u16, at: Time) {
+    /// Lets the CPUs follow [`Subject::jobs_max`].
+    #[doc(hidden)]
+    pub fn apply_job_limits(&mut self)
+    where
+        P: Subject,
+    {
+        self.jobs_max = P::jobs_max;
+        self.job_demands = P::declarations().job_demands;
+    }
+
+    /// While this is set, messages take no bandwidth.
+    #[doc(hidden)]
+    pub const fn set_preloading(&mut self, is_preloading: bool) {
+        self.is_preloading = is_preloading;
+    }
+
+    /// Lets all disks drop their records once these are durable. The caller knows that no node will start a second time, and that
+    /// nothing will copy or measure a disk. To read a dropped record panics.
+    #[doc(hidden)]
+    pub const fn drop_durable_records(&mut self) {
+        self.drops_durable_records = true;
+    }
+
+    /// Sets the log that a node finds on a new disk.
+    #[doc(hidden)]
+    pub fn set_initial_log(&mut self, log: Arc<[P::Record]>) {
+        self.initial_log.0 = log;
+    }
+
+    /// Lets all nodes speak an earlier version of their protocol until a time, as if one member were not upgraded before.
+    #[doc(hidden)]
+    pub fn upgrade_at(&mut self, from: u16, at: Time) {
         self.modes.upgrade = Some((from, at));
         self.review_modes();
     }
@@ -416,7 +444,7 @@ impl<P: Protocol> World<P> {
     /// Lets the network's [meter](Network::meter) count from zero again, if it has one.
     pub fn reset_meter(&mut self) {
         if let Some(meter) = self.network.meter_mut() {
-            *meter = Meter::new(self.setup.nodes, meter.kinds);
+            *meter = Meter::new(self.setup.nodes, &meter.kinds);
             self.reset_counts_of_streams();
         }
     }
@@ -454,7 +482,8 @@ impl<P: Protocol> World<P> {
     /// The digest, with the size of the encoded states that it covers. Not inlined, so that a system that is optimised for size
     /// shares the instance of its event loop.
     #[inline(never)]
-    pub(crate) fn measured_digest(&self, state_bytes_max: u64) -> MeasuredDigest {
+    #[doc(hidden)]
+    pub fn measured_digest(&self, state_bytes_max: u64) -> MeasuredDigest {
         let mut state_bytes = 0;
         let mut digest = self.digest;
         for slot in &self.slots {
@@ -466,7 +495,9 @@ impl<P: Protocol> World<P> {
         MeasuredDigest { digest: digest.value(), state_bytes }
     }
 
-    pub(crate) fn footprint(&self, node: NodeId) -> Option<Footprint> {
+    /// All that a node holds. `None` if its state has no encoding.
+    #[doc(hidden)]
+    pub fn footprint(&self, node: NodeId) -> Option<Footprint> {
         // The encoder of digests is compiled for each protocol anyway.
         let state_bytes = Digest::new(0).encode_and_count(&self.slots[node.0 as usize].state);
         let disk = self.rare_of(node).and_then(|rare| rare.disk.as_ref());

@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use foldhash::quality::FixedState;
 use hashbrown::HashMap;
-use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{
     Blob, BlobInput, Context, Dice, Effect, EffectOf, Input, InputOf, Keys, Life, Members, NodeId, Protocol,
     Tag, Time,
@@ -19,7 +18,6 @@ use super::effects::SENDS_BITS;
 use super::{Body, Deployed, NOBODY, Other, World, number};
 use crate::clock::Origin;
 use crate::disk::DurableEffect;
-use crate::watch::tell_true_kind;
 use crate::{Digest, Down, Loss, Watch};
 
 /// The part of the log for records from before the recording, whose own part is unknown. No checkpoint replaces them.
@@ -208,10 +206,8 @@ impl<P: Protocol> Replaying<P> {
         }
         run(&mut slot.state, input, effects);
         open.is_twin_alike &= others.len() == effects.len()
-            && others.iter().zip(&*effects).all(|(other, own)| match (other.decode(), own.decode()) {
-                (Ordinary(Effect::SetTimer { timer, .. }), Ordinary(Effect::SetTimer { timer: own, .. })) => {
-                    timer == own
-                }
+            && others.iter().zip(&*effects).all(|(other, own)| match (other, own) {
+                (Effect::SetTimer { timer, .. }, Effect::SetTimer { timer: own, .. }) => timer == own,
                 _ => other == own,
             });
         watch.stepped(&self.world, node, &self.world.effects);
@@ -277,65 +273,66 @@ impl<P: Protocol> Replaying<P> {
     }
 
     /// Notes the effects of the last step.
+    // Names an effect that the last arm would take.
+    #[warn(clippy::wildcard_enum_match_arm)]
     pub fn carry_out(&mut self, node: NodeId, watch: &mut dyn Watch<P>) {
         let step = self.world.slot(node).steps - 1;
         let (writes_before, _) = self.world.writes(node);
         let mut ordinal = step << SENDS_BITS;
         for (nth, effect) in std::mem::take(&mut self.world.effects).into_iter().enumerate() {
             let open = &mut self.nodes[node.0 as usize];
-            match effect.decode() {
-                Decoded::Write { part, record } => {
-                    self.note_part(part, record);
-                    if P::is_lazy(record) {
-                        self.world.persist_lazily(node, part, record.clone());
+            match effect {
+                Effect::Write { part, record } => {
+                    self.note_part(part, &record);
+                    if P::is_lazy(&record) {
+                        self.world.persist_lazily(node, part, record);
                     } else {
-                        self.world.disk(node).append_unsynced(part, record.clone(), 0);
+                        self.world.disk(node).append_unsynced(part, record, 0);
                     }
                 }
-                Decoded::Sync => self.world.disk(node).sync_all(),
-                Decoded::SetAfterSync { timer } => {
+                Effect::Sync => self.world.disk(node).sync_all(),
+                Effect::SetAfterSync { timer } => {
                     open.timers.remove(&timer);
                     self.world.cancel_after_sync(node, timer);
                     self.world.gate_timer(node, timer);
                 }
                 // The recording has the end of the life, too.
-                Decoded::Halt { .. } => break,
-                _ => match effect {
-                    Effect::Send { to, durable, message, blob } => {
-                        let send = DurableEffect::Send { to, ordinal, message, blob };
-                        self.promise(node, durable, send, watch);
-                        ordinal += 1;
+                Effect::Halt { .. } => break,
+                Effect::Send { to, durable, message, blob } => {
+                    let send = DurableEffect::Send { to, ordinal, message, blob };
+                    self.promise(node, durable, send, watch);
+                    ordinal += 1;
+                }
+                Effect::Reply { id, durable, reply } => {
+                    self.promise(node, durable, DurableEffect::Reply { id, reply }, watch);
+                }
+                Effect::SetTimer { timer, after } => {
+                    let deadline = self.world.now.saturating_add(after.as_nanos());
+                    open.timers.insert(timer, (deadline, (step, nth)));
+                    self.world.cancel_after_sync(node, timer);
+                }
+                Effect::CancelTimer { timer } => {
+                    open.timers.remove(&timer);
+                    self.world.cancel_after_sync(node, timer);
+                }
+                Effect::Notify { notice } => watch.notice(&self.world, node, &notice),
+                Effect::Persist { tag, record } => {
+                    self.note_part(tag, &record);
+                    if P::is_lazy(&record) {
+                        self.world.persist_lazily(node, tag, record);
+                    } else {
+                        self.world.disk(node).append(tag, record, 0);
                     }
-                    Effect::Reply { id, durable, reply } => {
-                        self.promise(node, durable, DurableEffect::Reply { id, reply }, watch);
-                    }
-                    Effect::SetTimer { timer, after } => {
-                        let deadline = self.world.now.saturating_add(after.as_nanos());
-                        open.timers.insert(timer, (deadline, (step, nth)));
-                        self.world.cancel_after_sync(node, timer);
-                    }
-                    Effect::CancelTimer { timer } => {
-                        open.timers.remove(&timer);
-                        self.world.cancel_after_sync(node, timer);
-                    }
-                    Effect::Notify { notice } => watch.notice(&self.world, node, &notice),
-                    Effect::Persist { tag, record } => {
-                        self.note_part(tag, &record);
-                        if P::is_lazy(&record) {
-                            self.world.persist_lazily(node, tag, record);
-                        } else {
-                            self.world.disk(node).append(tag, record, 0);
-                        }
-                    }
-                    Effect::Checkpoint { tag, records } => {
-                        records.iter().for_each(|record| self.note_part(tag, record));
-                        self.world.disk(node).replace(tag, records);
-                    }
-                    Effect::DropBlob { id } => self.world.disk(node).drop_blob(id),
-                    Effect::StoreBlob { .. } | Effect::LoadBlob { .. } | Effect::Run { .. } => {
-                        open.work.push_back(effect)
-                    }
-                },
+                }
+                Effect::Checkpoint { tag, records } => {
+                    records.iter().for_each(|record| self.note_part(tag, record));
+                    self.world.disk(node).replace(tag, records);
+                }
+                Effect::DropBlob { id } => self.world.disk(node).drop_blob(id),
+                Effect::StoreBlob { .. } | Effect::LoadBlob { .. } | Effect::Run { .. } => {
+                    open.work.push_back(effect)
+                }
+                _ => unreachable!("the engine knows each effect"),
             }
         }
         let (writes, _) = self.world.writes(node);
@@ -360,7 +357,7 @@ impl<P: Protocol> Replaying<P> {
             _ if is_durable && self.world.disk(node).has_unsynced() => self.world.gate(node, effect),
             DurableEffect::Reply { id, reply } => watch.reply(&self.world, node, id, &reply),
             DurableEffect::Send { to, ordinal, message, blob } => {
-                tell_true_kind(watch, &message, node, blob.as_ref());
+                watch.next_message(&message, node, blob.as_ref());
                 watch.sent(&self.world, node, to, ordinal, &message);
                 if to == node {
                     self.nodes[node.0 as usize].own.push_back((message, blob));

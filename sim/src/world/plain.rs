@@ -6,7 +6,6 @@
 
 use std::mem::{forget, needs_drop};
 
-use seedbed_contract::reserved::Decoded;
 use seedbed_contract::{Context, Dice, Effect, Input, InputOf, Life, NodeId, Protocol, Purpose, Time, Wire};
 
 use super::effects::SENDS_BITS;
@@ -14,7 +13,7 @@ use super::handle::TIMER;
 use super::{Body, Event, Modes, NOBODY, Route, World};
 use crate::clock::WALL_START;
 use crate::timers::Expiry;
-use crate::watch::{Drop, Watch, tell_true_kind};
+use crate::watch::{Drop, Watch};
 
 impl<P: Protocol> World<P> {
     /// Decides anew whether the world is plain. Must follow each change of a mode or of the network.
@@ -46,7 +45,7 @@ impl<P: Protocol> World<P> {
                 let from = NodeId(route.source());
                 self.digest.fold(at, route.0);
                 self.traffic.delivered += 1;
-                tell_true_kind(watch, &message, from, None);
+                watch.next_message(&message, from, None);
                 watch.delivered(self, from, node, &message);
                 self.step_plainly(node, Input::Message { from, message, blob: None }, watch);
             }
@@ -110,7 +109,7 @@ impl<P: Protocol> World<P> {
                     self.send_plainly(Route::new(to, node.0), life, ordinal, message, watch);
                     ordinal += 1;
                 }
-                Effect::SetTimer { timer, after } if matches!(effect.decode(), Decoded::Ordinary(_)) => {
+                Effect::SetTimer { timer, after } => {
                     self.effects.pop_front();
                     self.set_timer(node, timer, now.saturating_add(after.as_nanos()));
                 }
@@ -130,7 +129,7 @@ impl<P: Protocol> World<P> {
     ) {
         let (from, to) = (NodeId(route.source()), route.to());
         self.traffic.sent += 1;
-        tell_true_kind(watch, &message, from, None);
+        watch.next_message(&message, from, None);
         watch.sent(self, from, to, ordinal, &message);
         let roll = self.keys.roll(Purpose::Network);
         let draw = roll.at(u64::from(from.0) << 32 | u64::from(life.0), ordinal);

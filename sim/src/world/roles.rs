@@ -46,7 +46,8 @@ impl<P: Protocol> World<P> {
     }
 
     /// Brings the index up to date, and adds this role to it.
-    pub(crate) fn index_role(&mut self, role: &str) {
+    #[doc(hidden)]
+    pub fn index_role(&mut self, role: &str) {
         let nodes = self.setup.nodes;
         if nodes <= SCANNED_MAX {
             return;

@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use seedbed_contract::__private::Stream;
+use seedbed_contract::stream::Stream;
 use seedbed_contract::{Blob, BlobId, NodeId, Protocol, Purpose, View, Wire};
 
 use super::outgoing::{Outgoing, Parcel};
 use super::{Other, World};
-use crate::__private::WithKind;
+use crate::network::labelled;
 use crate::network::{Fate, Meter, Passage, Sharing, StreamFlow, Ticket};
 use crate::watch::{Drop, Watch};
 
@@ -108,7 +108,7 @@ impl<Message: Wire> Carried<Message> {
     fn count(&self, bits: f64, meter: &mut Meter) {
         let (Parcel { passage, message, .. }, from) = (&self.parcel, self.address.from);
         let size = libm::round(bits / BITS_PER_BYTE) as u64;
-        meter.count(&Passage { from, size, ..*passage }, message, message.true_kind(from, None));
+        meter.count(&Passage { from, size, ..*passage }, message.kind(from, None));
     }
 }
 
@@ -139,8 +139,7 @@ impl<P: Protocol> World<P> {
             return self.drop_message(from, to, Drop::Down, watch);
         }
         let address = Address { to, from: self.identity(from), key: stream.key };
-        let true_kind = parcel.message.true_kind(address.from, None);
-        self.network.count((from, to), (life, ordinal), &WithKind(true_kind, &parcel.message));
+        self.network.count((from, to), (life, ordinal), &labelled(&parcel.message, address.from, None));
         let outgoing =
             self.outgoing.get_or_insert_with(|| Box::new(Outgoing::new(&self.network, self.setup.nodes)));
         outgoing.prepare_for_streams(&self.network, self.setup.nodes);
@@ -308,7 +307,8 @@ impl<P: Protocol> World<P> {
     }
 
     /// What the network has counted, and what the streams that are under way have sent so far.
-    pub(crate) fn meter_with_streams(&self) -> Option<Meter> {
+    #[doc(hidden)]
+    pub fn meter_with_streams(&self) -> Option<Meter> {
         let mut meter = self.network.meter()?.clone();
         for (ticket, bits) in self.bits_sent_by_streams() {
             self.outgoing.as_ref()?.streams.all[&ticket].count(bits, &mut meter);

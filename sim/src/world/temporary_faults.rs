@@ -7,11 +7,15 @@ use crate::fault::Action;
 use crate::watch::Watch;
 
 impl<P: Protocol> World<P> {
-    pub(crate) const fn plan_healing(&mut self, at: seedbed_contract::Time) {
+    /// Says when all faults will end, so that they lose no later retransmission.
+    #[doc(hidden)]
+    pub const fn plan_healing(&mut self, at: seedbed_contract::Time) {
         self.network.heals_at = at.0;
     }
 
-    pub(crate) fn end_temporary_faults(&mut self, watch: &mut impl Watch<P>) {
+    /// Ends the crashes, pauses and faults of links that have a planned end, and lets no further fault begin.
+    #[doc(hidden)]
+    pub fn end_temporary_faults(&mut self, watch: &mut impl Watch<P>) {
         let is_end = |action: &Action| {
             matches!(action, Action::Restart { .. } | Action::Resume { .. } | Action::Calm { .. })
         };

@@ -1,6 +1,6 @@
 //! The world as probes and selectors see it.
 
-use seedbed_contract::__private::LogWrites;
+use seedbed_contract::observe::LogWrites;
 use seedbed_contract::{ActiveFault, BlobId, BlobState, NodeCpu, NodeId, Protocol, Speed, Time, View};
 
 use super::World;

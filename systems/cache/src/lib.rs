@@ -11,9 +11,9 @@ use seedbed_real::Registration;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
 use seedbed_real::deploy::{LogHook, Operations, Proxy, ProxyError};
-use seedbed_runner::run::Registry;
-use seedbed_runtime::http::{HostedNode, Token};
+use seedbed_runner::registry::Registry;
 use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
+use seedbed_transport::http::{HostedNode, Token};
 
 /// The script that adds this system's views to the page of a cloud.
 pub const VIEWS: &str = include_str!("page.js");

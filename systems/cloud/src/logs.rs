@@ -1,7 +1,7 @@
 //! The services with a replicated log, as their registrations describe them.
 
 use seedbed_real::deploy::NodePlan;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 pub(crate) use seedbed_system_log::hook::{LogView, Pages, ReplicatedLog};
 
 use crate::files::DOCUMENTS;

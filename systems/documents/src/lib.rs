@@ -8,7 +8,7 @@ use seedbed_loop_documents as _; // Only a crate that is named lends its optimis
 use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
 use seedbed_real::deploy::Operations;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 /// The script that adds this system's views to the page of a cloud.
 pub const VIEWS: &str = include_str!("page.js");

@@ -3,7 +3,7 @@
 use seedbed_core_elections::{bully, raft, ring, swim};
 use seedbed_loop_elections as _; // Only a crate that is named lends its optimised code.
 use seedbed_real::Registration;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 /// Adds `raft`, `bully`, `ring` and `swim` to a registry.
 #[must_use]

@@ -14,16 +14,11 @@ use seedbed_loop_files as _; // Only a crate that is named lends its optimised c
 use seedbed_real::Registration;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
 
 pub use content::crypto::key_of_file;
-
-/// For the other crates of Seedbed. It may change in any release.
-#[doc(hidden)]
-pub mod __private {
-    pub use crate::health::usage::{Usage, usage};
-}
+pub use health::usage::{Usage, usage};
 
 /// The script that adds this system's views to the page of a cloud.
 pub const VIEWS: &str = concat!(

@@ -9,11 +9,11 @@ use seedbed_contract::settings::{Problem, Problems};
 use seedbed_core_files::cipher::{cluster_keys, opens_envelope};
 use seedbed_core_files::{Catalogue, Entry, NodeState, Parameters, Record};
 use seedbed_real::deploy::{Change, LogHook, Operations, Run, Site, StoredService};
-use seedbed_runtime::http::Inside;
-use seedbed_runtime::http::verdict::Examiner;
-use seedbed_runtime::identity::FIRST_JOINED;
-use seedbed_runtime::store::StoreError;
 use seedbed_system_log::stored::newest_log;
+use seedbed_transport::http::Inside;
+use seedbed_transport::http::verdict::Examiner;
+use seedbed_transport::identity::FIRST_JOINED;
+use seedbed_transport::store::StoreError;
 
 /// The names of files that a message shows.
 const NAMES_SHOWN: usize = 3;

@@ -10,7 +10,7 @@ use seedbed_core_functions::{FunctionNode, NAME};
 use seedbed_real::Registration;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
 
 /// The script that adds this system's views to the page of a cloud.
@@ -46,7 +46,6 @@ pub fn register_with(registry: Registry, functions: rest::Functions) -> Registry
 #[derive(Debug, Subcommand)]
 #[allow(missing_docs, reason = "a comment on a variant would replace the help of its command")]
 pub enum Command {
-    #[command(alias = "service")]
     Function(commands::function::Function),
     Call(commands::call::Call),
 }

@@ -1,8 +1,8 @@
 //! The part of a cluster's verdict that concerns its keys: whether they have room.
 
 use seedbed_core_kv::{KEY_MAX, Kv, VALUE_MAX};
-use seedbed_runtime::http::verdict::Verdict;
-use seedbed_runtime::http::{ApiState, BoxFuture, HostedNode};
+use seedbed_transport::http::verdict::Verdict;
+use seedbed_transport::http::{ApiState, BoxFuture, HostedNode};
 
 /// A store of keys should have room for the largest entry, with its overhead. A tiny one needs one in this many bytes free.
 const FREE: u64 = (VALUE_MAX + 2 * KEY_MAX) as u64;

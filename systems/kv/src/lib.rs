@@ -5,11 +5,9 @@ pub mod health;
 mod lock;
 pub mod rest;
 
-/// Plumbing for Seedbed's own crates, which may change in any version.
+// For the elections of `seedbed-embed`.
 #[doc(hidden)]
-pub mod __private {
-    pub use crate::lock::{Failure, Held, Holder, Lock, LockError, LockStore, Reply, Request};
-}
+pub use lock::{Failure, Held, Holder, Lock, LockError, LockStore, Reply, Request};
 
 use std::sync::LazyLock;
 
@@ -18,9 +16,9 @@ use seedbed_core_kv::Kv;
 use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
 use seedbed_real::deploy::{LogHook, Operations};
-use seedbed_runner::run::Registry;
-use seedbed_runtime::http::verdict::Examiner;
+use seedbed_runner::registry::Registry;
 use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
+use seedbed_transport::http::verdict::Examiner;
 
 /// The script that adds this system's views to the page of a cloud.
 pub const VIEWS: &str = include_str!("page.js");

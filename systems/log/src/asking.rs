@@ -2,8 +2,7 @@
 
 use seedbed_contract::Subject;
 use seedbed_core_log::Parameters;
-use seedbed_runtime::__private::{ask_transfer, command_timeout};
-use seedbed_runtime::http::{ApiState, Problem};
+use seedbed_transport::http::{ApiState, Problem};
 
 /// Waits for the reply of a log with these parameters. The log gives up after its `patience` without progress, so large entries
 /// on a narrow link may take longer. An operator who sets a timeout for commands below that patience gets a fixed deadline.
@@ -12,9 +11,9 @@ pub async fn ask_log<P: Subject>(
     log: &Parameters,
     command: P::Command,
 ) -> Result<P::Reply, Problem> {
-    if command_timeout(api) < std::time::Duration::from(log.patience) {
+    if api.command_timeout() < std::time::Duration::from(log.patience) {
         api.ask(command).await
     } else {
-        ask_transfer(api, command).await
+        api.ask_transfer(command).await
     }
 }

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use seedbed_real::commands::client::{Client, Endpoint, settle};
 use seedbed_real::commands::status::aligned;
 use seedbed_real::commands::{Done, Verdict, print, service_names};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 use serde_json::{Value, json};
 
 use crate::hook::ReplicatedLog;

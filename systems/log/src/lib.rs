@@ -11,11 +11,7 @@ pub mod voters;
 use clap::Subcommand;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
 
-/// Plumbing between the crates of Seedbed. It may change in any version.
-#[doc(hidden)]
-pub mod __private {
-    pub use crate::asking::ask_log;
-}
+pub use asking::ask_log;
 
 /// The commands of this system.
 #[derive(Debug, Subcommand)]

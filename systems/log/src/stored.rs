@@ -4,7 +4,7 @@ use std::path::Path;
 
 use seedbed_core_log::{Record, StoredLog};
 use seedbed_real::deploy::{StoredService, StoredVoters};
-use seedbed_runtime::store::StoreError;
+use seedbed_transport::store::StoreError;
 use serde::de::DeserializeOwned;
 
 /// The voters in the [newest log](newest_log), unless that is empty.

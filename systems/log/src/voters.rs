@@ -5,10 +5,9 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use seedbed_contract::{NodeId, Subject};
 use seedbed_core_log::{Command, Group, GroupStatus, MachineSubject, MemberChange, Outcome};
-use seedbed_runtime::__private::ask_transfer;
-use seedbed_runtime::http::rest::schema::{self, Schemas, boolean, natural, nullable, object, reference};
-use seedbed_runtime::http::rest::{self, NO_REPLY, NODE_DOWN};
-use seedbed_runtime::http::{ApiState, Body, Operation, Problem, Route};
+use seedbed_transport::http::rest::schema::{self, Schemas, boolean, natural, nullable, object, reference};
+use seedbed_transport::http::rest::{self, NO_REPLY, NODE_DOWN};
+use seedbed_transport::http::{ApiState, Body, Operation, Problem, Route};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -137,7 +136,7 @@ pub fn status<A>(outcome: Outcome<A>) -> Result<Box<GroupStatus>, Problem> {
 async fn answer<P: Replicated<Owner>, Owner: 'static>(api: &ApiState<P>, change: Option<Change>) -> Answered {
     let reply = match change {
         // The new voter must catch up first, and the log judges its progress.
-        Some(Change::Add(_)) => ask_transfer(api, P::ask(change)).await?,
+        Some(Change::Add(_)) => api.ask_transfer(P::ask(change)).await?,
         _ => api.ask(P::ask(change)).await?,
     };
     Ok(rest::json(&described(&*P::members(reply)?)))

@@ -2,7 +2,7 @@
 
 use seedbed_core_published::{chunks, distri, districloud, edges};
 use seedbed_real::Registration;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 /// Adds `chunks`, `distri`, `districloud` and `edges` to a registry.
 #[must_use]

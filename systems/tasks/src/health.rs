@@ -6,8 +6,8 @@ use seedbed_contract::Time;
 use seedbed_core_tasks::cluster::Cluster;
 use seedbed_core_tasks::hub::{Hub, TaskId, TaskStage};
 use seedbed_real::deploy::ServiceWatch;
-use seedbed_runtime::http::verdict::{Verdict, listed};
-use seedbed_runtime::http::{BoxFuture, HostedNode};
+use seedbed_transport::http::verdict::{Verdict, listed};
+use seedbed_transport::http::{BoxFuture, HostedNode};
 
 /// A failed task is worth a warning for so long.
 const FAILURE_RECENT: Duration = Duration::from_mins(10);

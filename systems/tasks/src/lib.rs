@@ -14,7 +14,7 @@ use seedbed_loop_tasks as _; // Only a crate that is named lends its optimised c
 use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
 use seedbed_real::deploy::{LogHook, Operations, ServiceWatch};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
 
 /// The script that adds this system's views to the page of a cloud.
@@ -35,7 +35,8 @@ static LOG: LazyLock<ReplicatedLog> = LazyLock::new(|| {
 #[must_use]
 #[inline(never)] // Otherwise, each crate that calls this compiles the engines again.
 pub fn register(registry: Registry) -> Registry {
-    seedbed_real::__private::with_programs(Registration::default(), programs::HOOKS)
+    Registration::default()
+        .programs(programs::HOOKS)
         .resources(rest::resources())
         .views(VIEWS)
         .jobs(rest::services())

@@ -10,7 +10,7 @@ use clap::Subcommand;
 use seedbed_core_users::{Access, NAME};
 use seedbed_real::Registration;
 use seedbed_real::commands::{Cli, Commands, Done, Heading};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 use seedbed_system_log::hook::{LogAccess, ReplicatedLog};
 
 /// The script that adds this system's views to the page of a cloud.

@@ -210,6 +210,7 @@ impl Bed {
                     self.queue.push_back((node, Input::Ran { job, outcome }));
                 }
             }
+            other => panic!("the files use no {other:?}"),
         }
     }
 }

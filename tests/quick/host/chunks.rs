@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use seedbed_contract::{NodeId, Protocol, Subject};
 use seedbed_core_published::chunks::{Chunks, Command, Parameters, Refusal, Reply, blobs, digest};
-use seedbed_runtime::Limits;
-use seedbed_runtime::host::{ExitReason, Handle, Setup, start};
-use seedbed_runtime::link::Config;
-use seedbed_runtime::link::memory::Net;
-use seedbed_runtime::recording::{About, Recorder, replay};
-use seedbed_runtime::store::log::{Log, Options};
+use seedbed_transport::Limits;
+use seedbed_transport::host::{ExitReason, Handle, Setup, start};
+use seedbed_transport::link::Config;
+use seedbed_transport::link::memory::Net;
+use seedbed_transport::recording::{About, Recorder, replay};
+use seedbed_transport::store::log::{Log, Options};
 
 use crate::fixture::{LOOK, Scratch, soon};
 

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use seedbed_contract::{Effect, EffectOf, Life, NodeId, Subject};
 use seedbed_core_elections::Notice;
 use seedbed_core_elections::raft::{Message, Parameters, Raft};
-use seedbed_runtime::host::{ExitReason, Handle, Moment, Setup, Watch, start};
-use seedbed_runtime::recording::{About, Recorder};
+use seedbed_transport::host::{ExitReason, Handle, Moment, Setup, Watch, start};
+use seedbed_transport::recording::{About, Recorder};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::fixture::{Net, Shelf, soon, until};

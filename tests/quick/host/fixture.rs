@@ -10,9 +10,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use seedbed_contract::frame::{self, Header};
 use seedbed_contract::{Blob, BlobId, Lane, Life, NodeId, Protocol, Tag, Wire};
-use seedbed_runtime::link::{Frames, Incoming, Link, SendError};
-use seedbed_runtime::store::{OpenedStore, Store, StoreError};
-use seedbed_runtime::task::BoxFuture;
+use seedbed_transport::link::{Frames, Incoming, Link, SendError};
+use seedbed_transport::store::{OpenedStore, Store, StoreError};
+use seedbed_transport::task::BoxFuture;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::watch;
 

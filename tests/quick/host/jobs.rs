@@ -4,7 +4,7 @@ use std::sync::{Arc, Condvar, Mutex};
 use std::time::Duration;
 
 use seedbed_contract::{Blob, BlobInput, Input, Tag};
-use seedbed_runtime::host::{ExitReason, JobRunner, Setup};
+use seedbed_transport::host::{ExitReason, JobRunner, Setup};
 
 use crate::fixture::{Net, Shelf, soon, until};
 use crate::puppet::{Act, Lived, Puppet, setup};

@@ -6,8 +6,8 @@ use std::time::Duration as Span;
 use seedbed_contract::frame::{self, Header};
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::{Duration, Input, Lane, Life, Members, NodeId};
-use seedbed_runtime::clock::Skew;
-use seedbed_runtime::host::{CommandError, ExitReason};
+use seedbed_transport::clock::Skew;
+use seedbed_transport::host::{CommandError, ExitReason};
 
 use crate::fixture::{Net, Shelf, soon};
 use crate::puppet::{Act, Lived, ME, Message, PEER, Seen, setup};
@@ -181,7 +181,7 @@ async fn no_timer_runs_out_early_and_they_run_out_in_order() {
     Lived::tell(&net, acts);
     let begun =
         node.input(|moment, input| matches!(input, Input::Message { .. }).then_some(moment.now)).await;
-    let fired = |moment: seedbed_runtime::host::Moment, input| match input {
+    let fired = |moment: seedbed_transport::host::Moment, input| match input {
         Input::Timer { timer } => Some((timer, moment.now.since(begun))),
         _ => None,
     };

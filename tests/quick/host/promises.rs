@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use seedbed_contract::frame::Header;
 use seedbed_contract::{Input, Life};
-use seedbed_runtime::host::{CommandError, ExitReason};
+use seedbed_transport::host::{CommandError, ExitReason};
 
 use crate::fixture::{Net, Shelf, Wires, soon};
 use crate::puppet::{Act, Lived, ME, Message, PEER, Puppet, Seen, setup};

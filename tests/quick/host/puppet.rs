@@ -6,9 +6,9 @@ use std::sync::Arc;
 use seedbed_contract::{
     Blob, BlobId, CommandId, Context, Duration, EffectOf, Input, InputOf, Life, NodeId, Protocol, Wire,
 };
-use seedbed_runtime::Limits;
-use seedbed_runtime::clock::Skew;
-use seedbed_runtime::host::{Handle, JobRunner, Moment, Setup, Watch, start};
+use seedbed_transport::Limits;
+use seedbed_transport::clock::Skew;
+use seedbed_transport::host::{Handle, JobRunner, Moment, Setup, Watch, start};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use proptest::prelude::*;
 use seedbed_contract::{Context, Duration, Input, InputOf, Life, NodeId, Protocol, Subject};
 use seedbed_core_elections::raft::{Parameters, Raft};
-use seedbed_runtime::host::{ExitReason, Setup, start};
-use seedbed_runtime::recording::{About, Recorder, RecordingError, Verdict, about, replay};
+use seedbed_transport::host::{ExitReason, Setup, start};
+use seedbed_transport::recording::{About, Recorder, RecordingError, Verdict, about, replay};
 
 use crate::elections::Cluster;
 use crate::fixture::{Net, Scratch, Shelf, soon};
@@ -76,7 +76,7 @@ fn recorder(scratch: &Scratch, shelf_life: u32) -> Recorder {
     Recorder::create(scratch.path(), ME, Life(shelf_life), about).unwrap()
 }
 
-fn replayed(dir: &Path) -> Result<Vec<seedbed_runtime::recording::ReplayReport>, RecordingError> {
+fn replayed(dir: &Path) -> Result<Vec<seedbed_transport::recording::ReplayReport>, RecordingError> {
     replay::<Puppet>(dir, ME, |_| Ok(()))
 }
 

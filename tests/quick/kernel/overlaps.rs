@@ -163,7 +163,7 @@ fn only_an_outage_that_lasts_until_the_join_concerns_a_newcomer() {
 #[test]
 fn the_initial_log_can_rot_before_the_start() {
     let mut world = unstarted(plain(1), diarist);
-    seedbed_sim::__private::set_initial_log(&mut world, [7].into());
+    world.set_initial_log([7].into());
     world.set_faults(Schedule::concrete(vec![Timed { at: at(0), action: Action::DiskRot { node: NODE } }]));
     world.start(&mut ());
     assert!(!world.is_up(NODE));

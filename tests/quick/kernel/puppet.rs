@@ -46,7 +46,7 @@ impl Wire for Message {
         if self.is_bulk { Lane::Bulk } else { Lane::Control }
     }
     fn size(&self) -> u64 {
-        self.claims.unwrap_or_else(|| postcard::experimental::serialized_size(self).unwrap() as u64)
+        self.claims.unwrap_or_else(|| postcard::serialized_size(self).unwrap() as u64)
     }
 }
 

@@ -1,7 +1,6 @@
 //! Loss as a connection sees it. Links take 10 ms, so the first timeout is 220 ms.
 
 use seedbed_contract::{Context, Input, InputOf, NodeId};
-use seedbed_sim::__private::begin_to_retransmit;
 use seedbed_sim::Loss;
 use seedbed_sim::fault::{Action, Timed};
 use seedbed_sim::network::{Disturbance, Link};
@@ -12,7 +11,7 @@ use crate::statistics::four_sigma;
 /// Node 0 sends `count` numbered messages to node 1.
 fn sent(loss: f64, every_ms: u64, count: u64, faults: Vec<Timed>) -> Log {
     let mut setup = joined(2, 1, Link { loss: share(loss), ..Link::new(constant(10)) });
-    begin_to_retransmit(&mut setup.network);
+    setup.network.begin_to_retransmit();
     let act = move |puppet: &mut Puppet, input: InputOf<Puppet>, cx: &mut Context<'_, Puppet>| {
         let number = puppet.numbers.len() as u64;
         if puppet.me == NodeId(0)

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use seedbed_contract::{Context, Input, InputOf, Never, NodeId, Protocol};
-use seedbed_sim::__private::index_role;
 use seedbed_sim::fault::{Action, Scene, Schedule};
 use seedbed_sim::{JobRunner, Loss, Setup, World};
 use serde::Serialize;
@@ -63,7 +62,7 @@ fn the_index_follows_steps_crashes_joins_and_leaves() {
                 let expected: Vec<NodeId> =
                     (0..50).map(NodeId).filter(|node| world.role(*node) == role).collect();
                 assert_eq!(world.with_role(role), expected, "before the update");
-                index_role(&mut world, role);
+                world.index_role(role);
                 assert_eq!(world.with_role(role), expected, "after the update");
             }
         }

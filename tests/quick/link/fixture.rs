@@ -9,15 +9,15 @@ use bytes::Bytes;
 use seedbed_contract::frame::{self, Header, KIND_MESSAGE};
 use seedbed_contract::settings;
 use seedbed_contract::{Lane, Life, NodeId};
-use seedbed_runtime::__private::raise_file_limit;
-use seedbed_runtime::Limits;
-use seedbed_runtime::identity::{Member, Roster, SecretKey};
-use seedbed_runtime::link::fault_injection::{Cuts, FaultyLink};
-use seedbed_runtime::link::memory::Net;
-use seedbed_runtime::link::tcp::Tcp;
-use seedbed_runtime::link::tls::Tls;
-use seedbed_runtime::link::{Config, Event, Frames, Incoming, Link, SendError, StreamLink};
-use seedbed_runtime::task::BoxFuture;
+use seedbed_transport::Limits;
+use seedbed_transport::identity::{Member, Roster, SecretKey};
+use seedbed_transport::link::fault_injection::{Cuts, FaultyLink};
+use seedbed_transport::link::memory::Net;
+use seedbed_transport::link::tcp::Tcp;
+use seedbed_transport::link::tls::Tls;
+use seedbed_transport::link::{Config, Event, Frames, Incoming, Link, SendError, StreamLink};
+use seedbed_transport::open_files::raise_file_limit;
+use seedbed_transport::task::BoxFuture;
 use tokio::net::TcpListener;
 
 /// What carries the streams.

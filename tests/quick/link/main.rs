@@ -11,9 +11,9 @@ use std::time::Duration;
 use seedbed_contract::frame::{self, Header};
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::{Lane, Life, NodeId};
-use seedbed_runtime::link::memory::Net;
-use seedbed_runtime::link::tls::Tls;
-use seedbed_runtime::link::{
+use seedbed_transport::link::memory::Net;
+use seedbed_transport::link::tls::Tls;
+use seedbed_transport::link::{
     Count, DisconnectReason, Event, HelloError, Incoming, Link, SendError, StreamLink,
 };
 use tokio::net::TcpListener;

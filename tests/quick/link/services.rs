@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use seedbed_contract::frame::{self, Header, KIND_MESSAGE};
 use seedbed_contract::{Lane, Life, NodeId};
-use seedbed_runtime::link::memory::Net;
-use seedbed_runtime::link::{Frames, Incoming, Link, Multiplexer, SendError};
+use seedbed_transport::link::memory::Net;
+use seedbed_transport::link::{Frames, Incoming, Link, Multiplexer, SendError};
 
 use crate::fixture::{Node, PATIENCE, Transport, config, ordinals};
 

@@ -40,8 +40,8 @@ impl Machine for Journal {
         let start: usize = if place.is_empty() { 0 } else { postcard::from_bytes(place).unwrap() };
         let end = self.entries.len().min(start + ENTRIES_PER_PAGE);
         Page {
-            bytes: postcard::to_allocvec(&self.entries[start..end]).unwrap().into(),
-            next: (end < self.entries.len()).then(|| postcard::to_allocvec(&end).unwrap().into()),
+            bytes: postcard::to_vec(&self.entries[start..end]).unwrap().into(),
+            next: (end < self.entries.len()).then(|| postcard::to_vec(&end).unwrap().into()),
         }
     }
 

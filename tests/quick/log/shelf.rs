@@ -40,8 +40,8 @@ impl Machine for Shelf {
         let first: u32 = if place.is_empty() { 0 } else { postcard::from_bytes(place).unwrap() };
         let mut rest = self.values.range(first..);
         Page {
-            bytes: postcard::to_allocvec(&rest.next()).unwrap().into(),
-            next: rest.next().map(|(key, _)| postcard::to_allocvec(key).unwrap().into()),
+            bytes: postcard::to_vec(&rest.next()).unwrap().into(),
+            next: rest.next().map(|(key, _)| postcard::to_vec(key).unwrap().into()),
         }
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rustls::ClientConfig;
 use seedbed_contract::NodeId;
-use seedbed_runtime::identity::{
+use seedbed_transport::identity::{
     ALPN_PEER, AcceptedConnection, Member, Node, PeerAcceptor, Roster, RosterService, SecretKey, Token,
     nobody,
 };

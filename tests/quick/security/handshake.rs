@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rustls::client::{ClientSessionMemoryCache, Resumption};
 use rustls::{AlertDescription, ClientConfig, Error};
 use seedbed_contract::NodeId;
-use seedbed_runtime::identity::{
+use seedbed_transport::identity::{
     ALPN_JOIN, ALPN_PEER, ALPN_ROSTER, AcceptedConnection, Caller, PeerAcceptor, Trust, client_config,
     dialling, peer_key,
 };

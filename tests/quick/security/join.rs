@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use seedbed_contract::NodeId;
-use seedbed_runtime::identity::{
+use seedbed_transport::identity::{
     ALPN_JOIN, ALPN_ROSTER, JoinDeniedError, JoinError, REQUEST_MAX, SecretKey, Token, Trust, Welcome,
     dialling, join, nobody, node_for,
 };
@@ -165,7 +165,7 @@ async fn a_member_that_was_away_hears_of_it_later() {
     until(late.service.roster(), |roster| roster.node_of(&key(20).public()).is_some()).await;
 }
 
-async fn three() -> (Vec<tokio::net::TcpListener>, Vec<seedbed_runtime::identity::Member>) {
+async fn three() -> (Vec<tokio::net::TcpListener>, Vec<seedbed_transport::identity::Member>) {
     let (mut listeners, mut members) = (Vec::new(), Vec::new());
     for node in 0..3u8 {
         let (listener, address) = listen().await;

@@ -3,7 +3,7 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
-use seedbed_runtime::identity::{KeyFileError, SecretKey};
+use seedbed_transport::identity::{KeyFileError, SecretKey};
 
 use crate::fixture::Folder;
 

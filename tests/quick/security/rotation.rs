@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use seedbed_contract::NodeId;
-use seedbed_runtime::identity::{
+use seedbed_transport::identity::{
     AcceptedConnection, PeerAcceptor, PublicKey, Roster, RosterService, SignedStatement, Statement,
     StatementError, client_config,
 };
@@ -110,7 +110,7 @@ async fn what_rests_on_a_later_statement_waits_for_it() {
     let rotation = node.rotate(&key(31).public(), Duration::ZERO).unwrap();
     let cluster = CLUSTER.to_owned();
     let (new, address) = (key(20).public(), "127.0.0.1:7300".to_owned());
-    let name = seedbed_runtime::identity::node_for(&new);
+    let name = seedbed_transport::identity::node_for(&new);
     let admission = Statement::Admission { cluster, node: name, key: new, address }.sign(&key(31));
     let other = open(&folder, 0, 10);
     assert_eq!(other.learn(vec![admission, rotation]), Ok(2));

@@ -2,7 +2,7 @@
 //!
 //! The field `value` of each stored line says what its bytes mean.
 
-use seedbed_contract::{Blob, Effect, NodeId, Wire};
+use seedbed_contract::{Blob, NodeId, Wire, variant};
 use seedbed_core_tasks::call::Call;
 use seedbed_core_tasks::cluster;
 use serde::de::DeserializeOwned;
@@ -15,7 +15,6 @@ struct Sample {
     r#type: String,
     name: String,
     bytes: String,
-    value: String,
     blob: Option<String>,
     #[serde(flatten)]
     travel: Travel,
@@ -40,15 +39,19 @@ fn from_hex(text: &str) -> Vec<u8> {
 fn round_trip<T: DeserializeOwned + Serialize>(sample: &Sample) -> T {
     let bytes = from_hex(&sample.bytes);
     let value = postcard::from_bytes(&bytes).unwrap_or_else(|error| panic!("{}: {error}", sample.name));
-    assert_eq!(postcard::to_allocvec(&value).unwrap(), bytes, "{sample:?}");
+    assert_eq!(postcard::to_vec(&value).unwrap(), bytes, "{sample:?}");
     value
 }
 
 fn check_message<M: Wire>(sample: &Sample) {
     let message: M = round_trip(sample);
     let blob = sample.blob.as_deref().map(from_hex).map(Blob::new);
+    let kind = message.kind(NodeId(1), blob.as_ref());
+    if sample.travel.kind.is_none() {
+        assert_eq!(kind, variant::name_of(&message), "{}", sample.name);
+    }
     let travel = Travel {
-        kind: message.true_kind(NodeId(1), blob.as_ref()).map(String::from),
+        kind: sample.travel.kind.as_ref().and(kind.map(String::from)),
         lane: Some(format!("{:?}", message.lane())),
         size: Some(message.size()),
         stream: message
@@ -71,10 +74,8 @@ fn each_disguised_value_keeps_its_bytes_and_its_kind() {
             "tasks::Command" => _ = round_trip::<cluster::Command>(&sample),
             "tasks::Timer" => _ = round_trip::<cluster::Timer>(&sample),
             "tasks::Call" => _ = round_trip::<Call>(&sample),
-            "Effect" => {
-                let effect: Effect<(), u8, (), u8, (), ()> = round_trip(&sample);
-                assert_eq!(format!("{:?}", effect.decode()), sample.value);
-            }
+            // Effects are only fingerprinted. `transport/src/recording/effects.rs` tests these four.
+            "Effect" => {}
             other => panic!("no test reads {other}"),
         }
     }

@@ -5,10 +5,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use seedbed_contract::{Blob, Life, Tag};
-use seedbed_runtime::store::faulty::{Faults, FaultyStore, Settings};
-use seedbed_runtime::store::log::{Log, Options};
-use seedbed_runtime::store::memory::Memory;
-use seedbed_runtime::store::{Loss, OpenedStore, Store, StoreError};
+use seedbed_transport::store::faulty::{Faults, FaultyStore, Settings};
+use seedbed_transport::store::log::{Log, Options};
+use seedbed_transport::store::memory::Memory;
+use seedbed_transport::store::{Loss, OpenedStore, Store, StoreError};
 
 fn append(store: &mut impl Store, records: std::ops::Range<u8>) {
     for record in records {
@@ -77,7 +77,7 @@ impl Drop for Folder {
     }
 }
 
-type Session = seedbed_runtime::store::memory::Session;
+type Session = seedbed_transport::store::memory::Session;
 
 fn faulty(settings: Settings) -> (FaultyStore<Session>, Faults<Session>, Memory) {
     let memory = Memory::new();

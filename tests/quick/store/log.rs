@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::{Blob, BlobId, Life, Tag};
-use seedbed_runtime::store::log::{Log, Options};
-use seedbed_runtime::store::{OpenedStore, Store, StoreError};
+use seedbed_transport::store::log::{Log, Options};
+use seedbed_transport::store::{OpenedStore, Store, StoreError};
 
 /// A folder of its own for each test, removed when it is over.
 struct Folder(PathBuf);

@@ -14,7 +14,7 @@ use seedbed_core_log::{Record, StoredLog};
 use seedbed_core_tasks::cluster::{self, Cluster};
 use seedbed_core_tasks::hub::{self, TaskId, TaskStage};
 use seedbed_core_tasks::trust::{self, Validation};
-use seedbed_runtime::store::log::{Log, Options};
+use seedbed_transport::store::log::{Log, Options};
 
 /// 2026-12-22, in nanoseconds since 1970.
 const WALL: u64 = 1_797_897_600_000_000_000;

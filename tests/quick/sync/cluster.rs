@@ -8,7 +8,6 @@ use seedbed_contract::{
     CommandId, Context, Duration, Embeds, InputOf, Members, Never, NodeId, Occasion, Protocol, Subject, Tag,
     Time, View,
 };
-use seedbed_core_documents::__private::limit_deletions;
 use seedbed_core_documents::Store;
 use seedbed_core_documents::replica::{
     Command, Config, Message, Notice, Parameters, Record, Replica, Reply, Timer,
@@ -236,7 +235,7 @@ impl Protocol for Forgetful {
 
     fn boot(config: &Arc<Config>, me: NodeId) -> Self {
         let mut replica = Replica::boot(config, me);
-        limit_deletions(&mut replica, DELETIONS_MAX);
+        replica.limit_deletions(DELETIONS_MAX);
         Self(replica)
     }
 

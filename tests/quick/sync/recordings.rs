@@ -5,7 +5,7 @@ use std::path::Path;
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::{NodeId, Subject};
 use seedbed_core_documents::replica::{Parameters, Replica};
-use seedbed_runtime::recording::{About, replay};
+use seedbed_transport::recording::{About, replay};
 
 use crate::ground::ms;
 

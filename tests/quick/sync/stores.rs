@@ -254,7 +254,6 @@ impl Cluster {
         let fields = common.fields().map(|(path, kind)| (path.clone(), kind));
         let mark = (format!("/of{at}").parse().unwrap(), FieldKind::Set);
         let schema = Schema::new(self.deletes, fields.chain([mark])).unwrap();
-        let schema = schema.with_atomic(common.atomic_fields().cloned()).unwrap();
 
         let Replica { ref mut store, wall, .. } = self.replicas[at];
         let stamp = store.next_stamp(wall);
@@ -299,7 +298,7 @@ impl Cluster {
         let Record::Changed { change, .. } = &record else { panic!("{record:?} is not a change") };
         let replica = &mut self.replicas[at];
         replica.latest.insert(subject, self.messages.len());
-        let bytes = postcard::to_allocvec(change).unwrap();
+        let bytes = postcard::to_vec(change).unwrap();
         self.messages.push(Message { subject, bytes, writes: replica.known(subject) });
         replica.log.push(record);
     }

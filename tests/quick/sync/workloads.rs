@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use seedbed_contract::__private::{read_generator, workload_setup};
 use seedbed_contract::settings::{Node, Span, Table, Value};
+use seedbed_contract::workload_keys::{read_generator, workload_setup};
 use seedbed_contract::{
     CommandGenerator, CommandId, Dice, Keys, Life, NodeId, Overlay, Subject, Time, Turn, View,
 };
 use seedbed_core_documents::DocumentId;
 use seedbed_core_documents::replica::{Command, Config, Message, Parameters, Record, Replica, Reply};
-use seedbed_sim::__private::set_initial_log;
 use seedbed_sim::fault::{Action, Schedule};
 use seedbed_sim::{DiskModel, JobRunner, Loss, Setup, Watch, World};
 
@@ -68,7 +67,7 @@ impl Workloads {
     fn run(&self, setup: Setup, faults: Schedule, commands: u64) -> Run {
         let mut world = World::new(self.config.clone(), setup, JobRunner::registered());
         let mut seen = Seen::default();
-        set_initial_log(&mut world, self.initial_log.clone().into());
+        world.set_initial_log(self.initial_log.clone().into());
         world.set_faults(faults);
         world.start(&mut seen);
         for number in 0..commands {

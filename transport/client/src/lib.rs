@@ -10,12 +10,6 @@ pub use bytes::Bytes;
 pub use connection::Client;
 use serde::Deserialize;
 
-/// Plumbing between the crates of Seedbed. It may change in any version.
-#[doc(hidden)]
-pub mod __private {
-    pub use crate::http::liveness::HealthCheck;
-}
-
 /// Why a request has failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]

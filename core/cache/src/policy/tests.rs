@@ -61,7 +61,7 @@ fn the_classics_evict_what_their_namesakes_for_equal_sizes_do() {
     const CAPACITY: u64 = 20;
     let mut load = Load::default();
     load.written.requests = 1000;
-    load.supply(&mut |_| unreachable!()).unwrap();
+    load.supply_shared(&|_: &str| unreachable!()).unwrap();
     for (policy, mut directory) in [
         (Policy::Fifo, directory::<Fifo>(CAPACITY)),
         (Policy::Lru, directory::<Lru>(CAPACITY)),
@@ -154,12 +154,12 @@ fn objects_get_their_sizes_from_a_list_or_a_column() {
     load.written.trace = Some("trace".into());
     load.written.trace_keys.size_column = Some(ColumnName::Title("size".into()));
     let table = "key,size\n1,100\n2,5\n1,300\n";
-    assert_eq!(load.supply(&mut |_| Ok(table.into())).unwrap_err().0, "sizes");
+    assert_eq!(load.supply_shared(&|_: &str| Ok(table.into())).unwrap_err().0, "sizes");
     load.written.sizes = None;
-    load.supply(&mut |_| Ok(table.into())).unwrap();
+    load.supply_shared(&|_: &str| Ok(table.into())).unwrap();
     assert_eq!([1, 2].map(|key| size_of_path(&load.path(key))), [300, 5]);
     for (text, why) in [("key,size\n1,big\n", "line 2"), ("key,bytes\n1,2\n", "no column")] {
-        assert!(load.supply(&mut |_| Ok(text.into())).unwrap_err().1.contains(why));
+        assert!(load.supply_shared(&|_: &str| Ok(text.into())).unwrap_err().1.contains(why));
     }
 }
 
@@ -169,7 +169,7 @@ fn requests_follow_the_seed_only_if_the_load_says_so() {
         let mut load = Load::default();
         load.written.requests = 20;
         load.written.per_seed = per_seed;
-        load.supply(&mut |_| Ok(String::new())).unwrap();
+        load.supply_shared(&|_: &str| Ok(String::new())).unwrap();
         let keys = Keys::from_seed(seed);
         let request = |number| load.request_of_run(number, &mut Dice::new(&keys, NodeId(0), Life(0), number));
         (0..30).filter_map(request).map(|request| request.key).collect::<Vec<_>>()

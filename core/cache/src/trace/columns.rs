@@ -3,8 +3,8 @@
 //! Keys may contain the signs that separate cells: addresses have commas, and titles have blanks. So a sign alone does not
 //! make a table.
 
-use seedbed_contract::__private::has_any;
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::table::unit::has_any;
 
 use super::{Line, SAMPLE, has_titles, integer, is_number};
 

@@ -4,8 +4,10 @@
 //! stays. A first key that looks like a title gives a warning, and so do keys that a spreadsheet has damaged: `#N/A`,
 //! `1.23457E+14`.
 
-use seedbed_contract::__private::{Notes, drop_margins, is_summary, is_total, margin_lines, table_of};
 use seedbed_contract::ordered::OrderedSet;
+use seedbed_contract::table::margins::{drop_margins, margin_lines, table_of};
+use seedbed_contract::table::notes::Notes;
+use seedbed_contract::table::summary::{is_summary, is_total};
 use seedbed_contract::table::{ColumnName, excerpt};
 
 use super::columns::{Separator, has_columns};

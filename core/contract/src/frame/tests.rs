@@ -192,7 +192,7 @@ proptest! {
     #[test]
     fn long_messages_are_framed_as_short_ones(length in 0_usize..3 * SHORT) {
         let text = Message::Text("a".repeat(length));
-        let body = postcard::to_allocvec(&text).unwrap();
+        let body = postcard::to_vec(&text).unwrap();
         let (mut bytes, mut sealed) = (vec![1, 2, 3], vec![1, 2, 3]);
         encode(HEADER, &text, &mut bytes).unwrap();
         seal(HEADER, KIND_MESSAGE, &body, &mut sealed).unwrap();

@@ -4,12 +4,12 @@
 //! unavailable, from the start of the run on. Such an interval is a *failover* if a crash, a pause or a link failure begins it. Time
 //! in which two nodes believe that they lead counts as split-brain, whatever their terms.
 
-pub(crate) mod census;
-pub(crate) mod conditions;
+pub mod census;
+pub mod conditions;
 pub(crate) mod following;
-pub(crate) mod roles_table;
+pub mod roles_table;
 mod stretches;
-pub(crate) mod terms;
+pub mod terms;
 mod trial;
 
 use self::stretches::Stretches;

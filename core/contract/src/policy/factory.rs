@@ -111,13 +111,6 @@ struct Chosen {
     make: Arc<dyn Any + Send + Sync>,
 }
 
-/// Which values of a metric win, if it belongs to one of these policies.
-#[must_use]
-pub fn direction_of_policy(policies: &Policies, metric: &str) -> Option<Better> {
-    let owner = policies.chosen.iter().find(|chosen| chosen.metrics.iter().any(|own| own.name == metric))?;
-    Some(owner.directions.of(metric).unwrap_or(Better::Neither))
-}
-
 impl Policies {
     /// Chooses a policy with this table of parameters, in place of any other of its kind.
     ///
@@ -197,6 +190,14 @@ impl Policies {
     /// The metrics that the policies declare.
     pub fn metrics(&self) -> impl Iterator<Item = Metric> {
         self.chosen.iter().flat_map(|chosen| chosen.metrics.iter().copied())
+    }
+
+    /// Which values of a metric win, if it belongs to one of these policies.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn direction_of(&self, metric: &str) -> Option<Better> {
+        let owner = self.chosen.iter().find(|chosen| chosen.metrics.iter().any(|own| own.name == metric))?;
+        Some(owner.directions.of(metric).unwrap_or(Better::Neither))
     }
 }
 

@@ -24,9 +24,11 @@
 mod context;
 mod decision;
 mod definition;
-pub(crate) mod end;
+#[doc(hidden)]
+pub mod end;
 pub(crate) mod factory;
-pub(crate) mod instance;
+#[doc(hidden)]
+pub mod instance;
 mod meter;
 mod object;
 

@@ -48,7 +48,7 @@ impl<P: Policy, K: KindOf<P> + ?Sized> Object<K> for Native<P> {
     }
 
     fn save(&self) -> Vec<u8> {
-        postcard::to_allocvec(&self.policy).unwrap_or_else(|error| {
+        postcard::to_vec(&self.policy).unwrap_or_else(|error| {
             panic!("the state of the policy `{}` cannot be encoded: {error}", P::NAME)
         })
     }

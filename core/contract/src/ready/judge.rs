@@ -44,48 +44,6 @@ struct Cases {
     commands_before_healing: u64,
 }
 
-/// How often a built-in check or condition could have failed so far. `None` if the protocol, which declares these checks, has no
-/// built-in one of that name.
-#[must_use]
-pub fn ready_cases(judge: &Judge, name: &str, declared: &[Check]) -> Option<u64> {
-    let Judge { cases, has_converged, has_answered, has_progress, .. } = *judge;
-    match declared.iter().find(|check| check.name == name) {
-        Some(&SAME_ENTRIES) => Some(cases.compared_entries),
-        Some(&AGREEMENT) => Some(cases.compared_values),
-        Some(&ONE_LEADER_PER_TERM) => Some(cases.leaders),
-        Some(&NO_GAPS) => Some(cases.later_items),
-        _ if has_answered && name == ANSWERED.name => Some(cases.commands_before_healing),
-        // These two are false until something happens, so each run can violate them.
-        _ if has_converged && name == CONVERGED.name => Some(1),
-        _ if has_progress && name == PROGRESS.name => Some(1),
-        _ => None,
-    }
-}
-
-/// [`Judge::holds`] in the way of [`Probe::holds_again`](crate::Probe::holds_again). A node that claims a view counts as `stepped`.
-#[inline]
-pub fn ready_holds_again(
-    judge: &mut Judge,
-    condition: &str,
-    nodes: u32,
-    stepped: Option<&[NodeId]>,
-    is_judged: &dyn Fn(NodeId) -> bool,
-) -> Option<bool> {
-    let mut judged = (0..nodes).map(NodeId).filter(|node| is_judged(*node));
-    if !judge.has_converged || condition != CONVERGED.name {
-        return judge.holds(condition, &mut judged);
-    }
-    let views = &judge.views;
-    let summary = |node| views.get(&node).map(|view| Summary { leads: false, values: [view.number, 0, 0] });
-    Some(judge.converged.holds(nodes, stepped, summary, |_| {
-        let Some(first) = judged.next() else { return Scan::Fails };
-        let Some(view) = views.get(&first) else { return Scan::FailsAt(vec![first]) };
-        judged
-            .rfind(|node| views.get(node) != Some(view))
-            .map_or(Scan::Holds, |other| Scan::FailsAt(vec![first, other]))
-    }))
-}
-
 /// Something that has one permanent value.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 enum Key {
@@ -338,5 +296,50 @@ impl Judge {
         self.feeds.iter().for_each(|feed| feed.hash(&mut hasher));
         self.views.iter().for_each(|(node, view)| (node, view.number).hash(&mut hasher));
         self.open.keys().for_each(|id| id.hash(&mut hasher));
+    }
+
+    /// How often a built-in check or condition could have failed so far. `None` if the protocol, which declares these checks, has no
+    /// built-in one of that name.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn cases_of(&self, name: &str, declared: &[Check]) -> Option<u64> {
+        let Judge { cases, has_converged, has_answered, has_progress, .. } = *self;
+        match declared.iter().find(|check| check.name == name) {
+            Some(&SAME_ENTRIES) => Some(cases.compared_entries),
+            Some(&AGREEMENT) => Some(cases.compared_values),
+            Some(&ONE_LEADER_PER_TERM) => Some(cases.leaders),
+            Some(&NO_GAPS) => Some(cases.later_items),
+            _ if has_answered && name == ANSWERED.name => Some(cases.commands_before_healing),
+            // These two are false until something happens, so each run can violate them.
+            _ if has_converged && name == CONVERGED.name => Some(1),
+            _ if has_progress && name == PROGRESS.name => Some(1),
+            _ => None,
+        }
+    }
+
+    /// [`Judge::holds`] in the way of [`Probe::holds_again`](crate::Probe::holds_again). A node that claims a view counts as `stepped`.
+    #[inline]
+    #[doc(hidden)]
+    pub fn holds_again(
+        &mut self,
+        condition: &str,
+        nodes: u32,
+        stepped: Option<&[NodeId]>,
+        is_judged: &dyn Fn(NodeId) -> bool,
+    ) -> Option<bool> {
+        let mut judged = (0..nodes).map(NodeId).filter(|node| is_judged(*node));
+        if !self.has_converged || condition != CONVERGED.name {
+            return self.holds(condition, &mut judged);
+        }
+        let views = &self.views;
+        let summary =
+            |node| views.get(&node).map(|view| Summary { leads: false, values: [view.number, 0, 0] });
+        Some(self.converged.holds(nodes, stepped, summary, |_| {
+            let Some(first) = judged.next() else { return Scan::Fails };
+            let Some(view) = views.get(&first) else { return Scan::FailsAt(vec![first]) };
+            judged
+                .rfind(|node| views.get(node) != Some(view))
+                .map_or(Scan::Holds, |other| Scan::FailsAt(vec![first, other]))
+        }))
     }
 }

@@ -8,7 +8,8 @@ pub(crate) mod judge;
 #[cfg(test)]
 mod tests;
 mod text;
-pub(crate) mod votes;
+#[doc(hidden)]
+pub mod votes;
 
 use std::fmt::Debug;
 use std::hash::{Hash, Hasher};

@@ -31,6 +31,27 @@ pub(crate) struct Dot {
 }
 
 impl UpdateIds {
+    /// Its encoding.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn to_bytes(&self) -> Vec<u8> {
+        postcard::to_vec(self).expect("plain data can be encoded")
+    }
+
+    /// The set with this encoding.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        postcard::from_bytes(bytes).ok()
+    }
+
+    /// Whether it has the update of this writer with this number.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_update(&self, writer: u64, number: u64) -> bool {
+        self.contains(Dot { writer, number })
+    }
+
     pub(crate) fn of(Dot { writer, number }: Dot) -> Self {
         Self(Arc::new(vec![Span { writer, first: number, last: number }]))
     }

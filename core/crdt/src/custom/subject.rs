@@ -3,7 +3,7 @@
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use seedbed_contract::__private::Base;
+use seedbed_contract::declarations::Base;
 use seedbed_contract::settings::Problem;
 use seedbed_contract::{
     Answer, Check, Declarations, Dice, FaultKind, Findings, Metric, NodeId, Observation, Probe, RunEvent,

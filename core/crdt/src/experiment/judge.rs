@@ -12,7 +12,7 @@ use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{
     Answer, Check, CommandId, Findings, Metric, NodeId, Observation, RunEvent, Subject, Time, View, Wire,
 };
-use seedbed_core_documents::__private::{RESIDUE, SPREAD, VISIBILITY};
+use seedbed_core_documents::{RESIDUE, SPREAD, VISIBILITY};
 
 use self::convergence::Convergence;
 use super::history::History;

@@ -5,7 +5,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
     Check, Findings, Metric, NodeId, Observation, Probe, RunEvent, Time, View, Wire, unknown_condition,
 };
-use seedbed_core_documents::__private::{RESIDUE, SPREAD, STATE_BYTES, VISIBILITY};
+use seedbed_core_documents::{RESIDUE, SPREAD, STATE_BYTES, VISIBILITY};
 
 use super::laws::{Laws, MEANING};
 use super::reads::Reads;

@@ -4,7 +4,7 @@
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Findings, NodeId, Time};
-use seedbed_core_documents::__private::{LEFT_FROM_WARM_UP, RESIDUE, SPREAD, VISIBILITY};
+use seedbed_core_documents::{LEFT_FROM_WARM_UP, RESIDUE, SPREAD, VISIBILITY};
 
 use crate::messages::{Object, UpdateId};
 

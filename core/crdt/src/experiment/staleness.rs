@@ -4,7 +4,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
     CommandId, Findings, Metric, NodeId, Protocol, Request, RequestOutcome, RunEvent, Time,
 };
-use seedbed_core_documents::__private::STALENESS;
+use seedbed_core_documents::STALENESS;
 
 use crate::custom::UpdateIds;
 use crate::custom::ids::Dot;

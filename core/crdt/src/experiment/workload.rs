@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Span, Value};
 use seedbed_contract::{Dice, Turn, settings};
-use seedbed_core_documents::__private::{FieldChange, FieldCommand, FieldWorkload};
+use seedbed_core_documents::{FieldChange, FieldCommand, FieldWorkload};
 
 use crate::data_type::{ModelKind, Operations};
 use crate::messages::{Command, Json};

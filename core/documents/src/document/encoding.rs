@@ -89,7 +89,7 @@ pub(super) struct Head {
     pub(super) epoch: Stamp,
     seen_beyond: VersionVector,
     pub(super) deleted: VersionVector,
-    pub(super) stamps: SmallVec<[(Writer, u64); 4]>,
+    pub(super) stamps: SmallVec<(Writer, u64), 4>,
     pub(super) has_root: bool,
 }
 
@@ -100,7 +100,7 @@ impl Head {
         let (seen_beyond, rest) = take_vector(rest)?;
         let (deleted, rest) = take_vector(rest)?;
         let (count, mut rest): (usize, _) = postcard::take_from_bytes(rest).ok()?;
-        let mut stamps: SmallVec<[(Writer, u64); 4]> = SmallVec::new();
+        let mut stamps: SmallVec<(Writer, u64), 4> = SmallVec::new();
         for _ in 0..count {
             let (stamp, after) = postcard::take_from_bytes(rest).ok()?;
             stamps.push(stamp);
@@ -139,7 +139,7 @@ pub(super) fn restamp(bytes: &[u8], stamp: Stamp) -> Option<Vec<u8>> {
     let (_, registers) = postcard::take_from_bytes::<(Writer, u64)>(list).ok()?;
     let mut head = Vec::with_capacity(bytes.len() + size_of::<Stamp>());
     head.extend_from_slice(&bytes[..bytes.len() - list.len()]);
-    let mut restamped = postcard::to_extend(&(stamp.writer, stamp.time), head).ok()?;
+    let mut restamped = postcard::serialize_with_flavor(&(stamp.writer, stamp.time), head).ok()?;
     restamped.extend_from_slice(registers);
     Some(restamped)
 }
@@ -204,13 +204,14 @@ impl<'a> Parts<'a> {
         let register = |register: &Register<'_>| 4 + register.path.len() + register.content.text().len();
         let room = 64 + self.registers.iter().map(register).sum::<usize>();
         // Writing to memory fails only if there is none left.
-        let bytes = postcard::to_extend(&layout, Vec::with_capacity(room)).unwrap_or_default();
+        let bytes = postcard::serialize_with_flavor(&layout, Vec::with_capacity(room)).unwrap_or_default();
         if !are_short {
-            postcard::to_extend(&(self.collected, &self.seen, &self.deleted), bytes).unwrap_or_default()
+            postcard::serialize_with_flavor(&(self.collected, &self.seen, &self.deleted), bytes)
+                .unwrap_or_default()
         } else if self.collected == 0 {
             bytes
         } else {
-            postcard::to_extend(&self.collected, bytes).unwrap_or_default()
+            postcard::serialize_with_flavor(&self.collected, bytes).unwrap_or_default()
         }
     }
 

@@ -67,15 +67,10 @@ pub struct WriteContext<'s> {
     /// Whether the replica has all writes of its earlier lives. A counter then needs one contribution of it, and
     /// not one of each life.
     pub has_past: bool,
-}
-
-/// What a write needs beyond its [`WriteContext`], which is frozen.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Rules<'s> {
-    /// Whether they are those of version 5 of the protocol.
-    pub(crate) are_earlier: bool,
-    /// The schema that a concurrent creation of the collection has replaced.
-    pub(crate) replaced: Option<&'s Schema>,
+    /// Whether the write follows the rules of version 5 of the protocol.
+    pub has_earlier_rules: bool,
+    /// The schema that a concurrent creation of the collection has replaced. Only a patch heeds it.
+    pub replaced: Option<&'s Schema>,
 }
 
 impl DocumentState {
@@ -90,7 +85,7 @@ impl DocumentState {
         if !parts.is_alive() && (writing.schema.deletes() == Deletes::Win || parts.epoch != Stamp::ZERO) {
             parts.begin(writing.stamp);
         }
-        let mut write = writing.over(&[], true, Rules::default());
+        let mut write = writing.over(&[], true);
         write.writes.push(Register::new("", writing.stamp, Content::Object));
         write.members(&mut String::new(), 0..0, text)?;
         let writes = write.writes;
@@ -108,7 +103,7 @@ impl DocumentState {
     /// # Errors
     /// If the document is deleted, or if the patch is not an object, exceeds a limit, or does not fit the schema.
     pub fn patch(&self, patch: &Json, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
-        self.collect_and_patch(0, patch, writing, Rules::default())
+        self.collect_and_patch(0, patch, writing)
     }
 
     /// Like [`patch`](Self::patch), but first drops the fields that were removed up to the time `settled`.
@@ -117,7 +112,6 @@ impl DocumentState {
         settled: u64,
         patch: &Json,
         writing: &WriteContext<'_>,
-        rules: Rules<'_>,
     ) -> Result<Self, Refusal> {
         let text = check_text(patch, writing.limits)?;
         let mut parts = self.parts();
@@ -125,7 +119,7 @@ impl DocumentState {
             return Err(Refusal::NoSuchDocument);
         }
         parts.collect_removals(settled);
-        let mut write = writing.over(&parts.registers, false, rules);
+        let mut write = writing.over(&parts.registers, false);
         write.members(&mut String::new(), 0..parts.registers.len(), text)?;
         let Write { writes, dropped, .. } = write;
         let kept = parts.registers.into_iter().enumerate().filter(|(nth, _)| !dropped.contains(nth));
@@ -140,13 +134,8 @@ impl DocumentState {
     /// # Errors
     /// If it is already deleted.
     pub fn delete(&self, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
-        self.delete_under(Rules::default(), writing)
-    }
-
-    /// The same under these rules.
-    pub(crate) fn delete_under(&self, rules: Rules<'_>, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
         // A life with an epoch also absorbs the writes of states without one. Those must not keep it alive.
-        let has_epoch = !rules.are_earlier && self.epoch() != Stamp::ZERO;
+        let has_epoch = !writing.has_earlier_rules && self.epoch() != Stamp::ZERO;
         let begins_epoch = has_epoch || writing.schema.deletes() == Deletes::Win;
         self.delete_as_of(begins_epoch.then_some(writing.stamp), writing)
     }
@@ -156,8 +145,8 @@ impl DocumentState {
     /// A client may have created the document anew since its deletion, on a replica that this one has not heard yet. So the
     /// tombstone must end this epoch and no later one: its own epoch follows directly. A life without an epoch gets a tombstone
     /// without one.
-    pub(super) fn delete_again(&self, rules: Rules<'_>, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
-        let begins_epoch = match rules.are_earlier {
+    pub(super) fn delete_again(&self, writing: &WriteContext<'_>) -> Result<Self, Refusal> {
+        let begins_epoch = match writing.has_earlier_rules {
             true => writing.schema.deletes() == Deletes::Win,
             false => self.epoch() != Stamp::ZERO,
         };
@@ -274,7 +263,7 @@ impl DocumentState {
 
     /// When the document was last written as a whole; [`Stamp::ZERO`] if it is deleted.
     #[must_use]
-    pub fn put_at(&self) -> Stamp {
+    pub(crate) fn put_at(&self) -> Stamp {
         self.parts().put_at()
     }
 
@@ -392,12 +381,19 @@ impl DocumentState {
 }
 
 impl<'s> WriteContext<'s> {
-    fn over<'a>(&self, before: &'s [Register<'a>], null_is_value: bool, rules: Rules<'s>) -> Write<'a, 's> {
-        let &Self { id, schema, limits, stamp, has_past } = self;
+    /// A write under the present rules, by a replica that may lack writes of its earlier lives.
+    #[must_use]
+    pub const fn new(id: DocumentId, schema: &'s Schema, limits: &'s Limits, stamp: Stamp) -> Self {
+        Self { id, schema, limits, stamp, has_past: false, has_earlier_rules: false, replaced: None }
+    }
+
+    fn over<'a>(&self, before: &'s [Register<'a>], null_is_value: bool) -> Write<'a, 's> {
+        let &Self { id, schema, limits, stamp, has_past, has_earlier_rules, replaced } = self;
         Write {
             id,
             schema,
-            rules,
+            has_earlier_rules,
+            replaced,
             limits,
             stamp,
             has_past,

@@ -17,13 +17,14 @@ use super::super::pointer::{MARK, is_within};
 use super::super::text::{elements, members, string};
 use super::super::{DocumentId, FieldKind, Limits, Pointer, Refusal, Schema, Stamp};
 use super::register::{Content, Register};
-use super::{Rules, fixed, name, render};
+use super::{fixed, name, render};
 
 /// A write in progress.
 pub(super) struct Write<'a, 's> {
     pub(super) id: DocumentId,
     pub(super) schema: &'s Schema,
-    pub(super) rules: Rules<'s>,
+    pub(super) has_earlier_rules: bool,
+    pub(super) replaced: Option<&'s Schema>,
     pub(super) limits: &'s Limits,
     pub(super) stamp: Stamp,
     /// Whether the replica has all writes of its earlier lives.
@@ -85,7 +86,7 @@ impl<'a, 's> Write<'a, 's> {
             None if text.starts_with('{') && !self.schema.is_atomic(path) => {
                 return self.object(path, at, text);
             }
-            None => self.put(path, Content::Leaf(Cow::Borrowed(text))),
+            None | Some(FieldKind::Atomic) => self.put(path, Content::Leaf(Cow::Borrowed(text))),
         }
         Ok(())
     }
@@ -100,16 +101,14 @@ impl<'a, 's> Write<'a, 's> {
         match own.last().map(|register| &register.content) {
             Some(Content::Contribution(_)) => Some(FieldKind::Counter),
             Some(Content::Set | Content::Element(_)) => Some(FieldKind::Set),
-            _ => {
-                declared.or_else(|| self.rules.replaced?.kind(path).filter(|it| *it != FieldKind::MultiValue))
-            }
+            _ => declared.or_else(|| self.replaced?.kind(path).filter(|it| *it != FieldKind::MultiValue)),
         }
     }
 
     /// Whether the text is an operation of a patch, which must not destroy the value of its field.
     fn continues_value(&self, text: &str) -> bool {
         text.starts_with("{\"$")
-            && !self.rules.are_earlier
+            && !self.has_earlier_rules
             && !self.null_is_value
             && operations(text, ["$add", "$remove"]).is_some()
     }
@@ -121,7 +120,7 @@ impl<'a, 's> Write<'a, 's> {
             _ => matches!(content, Content::Set | Content::Element(_)),
         };
         let visible = self.before[at.clone()].iter().filter(|register| register.is_visible());
-        if self.rules.are_earlier
+        if self.has_earlier_rules
             || self.null_is_value
             || visible.clone().any(|register| fits(&register.content))
         {

@@ -44,7 +44,7 @@ impl Replica {
         let stamp = self.clock.tick(Time(wall * 1_000_000), self.writer);
         let limits = Limits::default();
         let writing =
-            WriteContext { id: ID, schema: &self.schema, limits: &limits, stamp, has_past: self.has_past };
+            WriteContext { has_past: self.has_past, ..WriteContext::new(ID, &self.schema, &limits, stamp) };
         self.state = Some(write(self.state.as_ref(), &writing)?);
         Ok(stamp)
     }
@@ -286,13 +286,7 @@ fn what_is_beyond_a_limit_is_refused() {
     let limits =
         Limits { document_bytes: 100, depth: 3, fields: 3, field_name_bytes: 5, ..Limits::default() };
     let schema = Schema::default();
-    let writing = |time| WriteContext {
-        id: ID,
-        schema: &schema,
-        limits: &limits,
-        stamp: Stamp { time, writer: Writer::default() },
-        has_past: false,
-    };
+    let writing = |time| WriteContext::new(ID, &schema, &limits, Stamp { time, writer: Writer::default() });
     let put = |text: &str| DocumentState::put(None, &json(text), &writing(1));
     assert_eq!(put("[1]"), Err(Refusal::NotAnObject));
     assert_eq!(put(r#"{"a":[[[1]]]}"#), Err(Refusal::TooDeep { depth: 4, depth_max: 3 }));
@@ -341,7 +335,7 @@ fn a_state_that_is_much_longer_than_its_text_is_refused() {
     assert!(text.len() < 30_000);
     let (schema, limits) = (Schema::default(), Limits::default());
     let stamp = Stamp { time: 1, writer: Writer::first(NodeId(0)) };
-    let writing = WriteContext { id: ID, schema: &schema, limits: &limits, stamp, has_past: false };
+    let writing = WriteContext::new(ID, &schema, &limits, stamp);
     let put = |text: &str| DocumentState::put(None, &json(text), &writing);
     let Err(Refusal::StateTooLarge { bytes, bytes_max }) = put(&text) else { panic!("it was taken") };
     assert!(bytes > 2_000 * 30 * 250 && bytes_max == limits.state_bytes);
@@ -493,7 +487,7 @@ proptest! {
         let (_, states, _) = live(if yields { Deletes::YieldToUpdates } else { Deletes::Win }, &ops);
         for state in &states {
             prop_assert_eq!(DocumentState::from_bytes(state.as_bytes()), Some(state.clone()));
-            let wire = postcard::to_allocvec(state).unwrap();
+            let wire = postcard::to_vec(state).unwrap();
             prop_assert_eq!(&postcard::from_bytes::<DocumentState>(&wire).unwrap(), state);
             // Damaged bytes are refused, or are the one form of another state that can be joined and shown.
             let mut damaged = state.as_bytes().to_vec();

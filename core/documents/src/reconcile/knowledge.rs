@@ -11,7 +11,7 @@ use crate::vector::LIVES_LISTED;
 use crate::{Stamp, VersionVector, Writer};
 
 /// The maximum number of replicas that wrote, in a message.
-pub const WRITERS_MAX: usize = 4_096;
+pub(crate) const WRITERS_MAX: usize = 4_096;
 /// The maximum number of single writes in a message, for all writers together.
 pub(super) const EXTRAS_MAX: usize = 256;
 

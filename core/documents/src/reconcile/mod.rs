@@ -41,8 +41,8 @@ mod tests;
 
 pub(crate) use custom::Adviser;
 pub use entry::{Aggregate, CollectionKey, Entry, Key, SessionKey};
-pub use knowledge::{Knowledge, WRITERS_MAX};
-pub(crate) use session::{FETCH, FETCHED, FORMER, REVIEW, REVIEWED};
+pub use knowledge::Knowledge;
+pub(crate) use knowledge::WRITERS_MAX;
 pub use session::{Method, Options, Session, SessionError, SessionOutcome};
 pub use set::{EntrySet, Order};
 pub use turn::{Counters, SessionStep, WantedEntry};

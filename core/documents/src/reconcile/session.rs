@@ -28,15 +28,9 @@ const DONE: u8 = 3;
 const FINAL: u8 = 4;
 const RESTART: u8 = 5;
 const OPEN: u8 = 6;
+// A further kind must differ from those in `replica/encoding.rs`, too.
 /// Stands for a custom policy where the first message names its [`Method`].
 const CUSTOM: u8 = 0xF;
-/// The kinds of the two bodies of a quorum read. They travel in the messages of sessions, but never reach one.
-pub(crate) const FETCH: u8 = 7;
-pub(crate) const FETCHED: u8 = 8;
-/// The same for the bodies of a review, and for the writes of former members.
-pub(crate) const REVIEW: u8 = 9;
-pub(crate) const REVIEWED: u8 = 10;
-pub(crate) const FORMER: u8 = 11;
 
 choice! {
     /// A method to find the differences between two replicas.

@@ -175,7 +175,7 @@ impl EntrySet {
     /// Adds a flaw, for scenarios that show it: fingerprints by exclusive or. An attacker who knows the key
     /// can make them equal for different sets. The set must be empty.
     #[must_use]
-    pub fn with_exclusive_or(mut self) -> Self {
+    pub(crate) fn with_exclusive_or(mut self) -> Self {
         self.slab.is_xor = true;
         self
     }
@@ -378,11 +378,6 @@ impl EntrySet {
         self.versions.add(upto);
     }
 
-    /// Adopts the knowledge of a peer, after everything that it sent has been merged.
-    pub fn learn_all(&mut self, peer: &Knowledge) {
-        self.versions.join(&peer.versions);
-    }
-
     /// Records that entries with this write, or an earlier one of its writer, may have been removed permanently.
     /// The set then refuses `delta` to peers that know less.
     pub fn truncate(&mut self, upto: Stamp) {
@@ -397,7 +392,7 @@ impl EntrySet {
 
     /// Whether the set has any writes of this writer.
     #[must_use]
-    pub fn has_writes_of(&self, writer: Writer) -> bool {
+    pub(crate) fn has_writes_of(&self, writer: Writer) -> bool {
         self.writes.has(writer)
     }
 
@@ -408,14 +403,14 @@ impl EntrySet {
     }
 
     /// For each life of a replica, its latest write in the set.
-    pub fn latest_writes_of(&self, node: NodeId) -> impl Iterator<Item = Stamp> + '_ {
+    pub(crate) fn latest_writes_of(&self, node: NodeId) -> impl Iterator<Item = Stamp> + '_ {
         let lives = self.writes.writers().skip_while(move |writer| writer.node() < node);
         lives.take_while(move |writer| writer.node() == node).filter_map(|writer| self.latest_of(writer))
     }
 
     /// The version vector to send to peers; none if it is empty, or too long for a message.
     #[must_use]
-    pub fn knowledge(&self) -> Option<Knowledge> {
+    pub(crate) fn knowledge(&self) -> Option<Knowledge> {
         if self.versions.is_empty() || self.versions.replicas() > WRITERS_MAX {
             return None;
         }
@@ -433,7 +428,7 @@ impl EntrySet {
 
     /// The documents with writes that a peer does not know; none if it knows less than the set can determine.
     #[must_use]
-    pub fn unknown_to(&self, peer: &Knowledge) -> Option<Vec<DocumentId>> {
+    pub(crate) fn unknown_to(&self, peer: &Knowledge) -> Option<Vec<DocumentId>> {
         if !peer.versions.includes(&self.floor) {
             return None;
         }

@@ -35,8 +35,7 @@ pub struct SessionStep {
     pub replace: Option<u64>,
     /// Whether the method was changed. Then the session finds the results of earlier steps again.
     pub restarted: bool,
-    /// The version vector of the peer, for [`EntrySet::learn_all`] once everything that it sends has been
-    /// merged.
+    /// The version vector of the peer. It holds here, too, once everything that the peer sends has been merged.
     pub peer: Option<Knowledge>,
     /// The result of the session, if it has ended.
     pub ended: Option<SessionOutcome>,

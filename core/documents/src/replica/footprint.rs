@@ -10,7 +10,7 @@
 //!   it.
 //! - For each replica: the numbers of its last 1,000 starts.
 
-use seedbed_contract::__private::Footprint;
+use seedbed_contract::footprint::Footprint;
 
 use super::{Replica, Tombstones};
 

@@ -8,7 +8,6 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Blob, CommandId, Json, Lane, NodeId, Wire};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::wire;
 use crate::reconcile::{Counters, SessionOutcome};
 use crate::store::{self, Change, Query};
 use crate::{DocumentId, DocumentState, Name, Pointer, Refusal, Schema, Stamp, VersionVector, Writer};
@@ -22,14 +21,12 @@ pub struct SessionId {
     pub number: u64,
 }
 
-/// A message between two replicas.
-#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+/// A message between two replicas. `encoding.rs` has its bytes.
+#[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub enum Message {
-    /// Sends changes that the receiver did not ask for: fresh writes, or collections that it does not know. Without
-    /// changes, it announces a long message.
+    /// Sends changes that the receiver did not ask for: fresh writes, or collections that it does not know.
     Push {
-        /// The new states.
-        #[serde(with = "super::packed")]
+        /// The new states, at least one.
         changes: Vec<Change>,
     },
     /// Opens a session, which finds the differences between both replicas.
@@ -63,7 +60,6 @@ pub enum Message {
         /// The number of the batch in this direction, from zero.
         number: u32,
         /// The states of the documents.
-        #[serde(with = "super::packed")]
         documents: Vec<(DocumentId, DocumentState)>,
         /// Whether this is the last batch.
         last: bool,
@@ -93,19 +89,127 @@ pub enum Message {
         /// A fingerprint of the states of all collections that the sender knows.
         catalogue: u64,
     },
-    /// Sends a write that the receiver should confirm. Without changes, it probes the link.
+    /// Sends a write that the receiver should confirm.
     Keep {
         /// A number that the sender chooses.
-        write: CommandId,
-        /// The new states.
-        #[serde(with = "super::packed")]
+        write: WriteId,
+        /// The new states, at least one.
         changes: Vec<Change>,
     },
     /// Confirms a write: the receiver has merged it, and synced it to disk.
     Kept {
-        /// The number in `Keep`.
-        write: CommandId,
+        /// The number in `Keep`, or the mark of a `LinkProbe`.
+        write: WriteId,
     },
+    /// Asks for the receiver's state of a document.
+    QuorumRead {
+        /// The read.
+        read: SessionId,
+        /// The document, and what the coordinator has of it.
+        request: QuorumRequest,
+    },
+    /// Answers a quorum read. It also confirms a `Keep` that asks for unseen writes, if there are any.
+    QuorumAnswer {
+        /// The read, or else the coordinator and the mark of that `Keep`.
+        read: SessionId,
+        /// The changes that the coordinator may lack.
+        changes: Vec<Change>,
+    },
+    /// Asks for a `Kept`, which tells that all earlier bytes have left the link.
+    LinkProbe {
+        /// A number that the sender chooses.
+        mark: u64,
+    },
+    /// A long message follows.
+    Announcement,
+    /// Asks a member that may have been away for the documents that it has not synced.
+    Review {
+        /// The review.
+        id: SessionId,
+        /// Any collection of the sender. The receiver ignores it.
+        collection: Name,
+        /// As in `Open`. The receiver ignores it.
+        catalogue: u64,
+        /// What the sender has forgotten, and how far it has read.
+        request: ReviewRequest,
+    },
+    /// Answers a review.
+    ReviewAnswer {
+        /// The review.
+        id: SessionId,
+        /// The next documents, if there are any.
+        page: Option<ReviewPage>,
+    },
+    /// Tells what the sender knows about the writes of former members.
+    FormerWrites {
+        /// The session that it follows.
+        session: SessionId,
+        /// The collection of that session.
+        collection: Name,
+        /// As in `Open`. The receiver ignores it.
+        catalogue: u64,
+        /// The writes.
+        writes: FormerWrites,
+    },
+}
+
+/// Identifies a `Keep`. Its confirmation repeats it.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(from = "u64", into = "u64")]
+pub struct WriteId {
+    pub(crate) mark: u64,
+    /// Whether the sender asks for the writes that it has not seen, as for the write of a majority.
+    pub(crate) asks_for_unseen: bool,
+}
+
+/// A request for one document.
+#[derive(Clone, Debug, Eq, Hash, PartialEq)]
+pub struct QuorumRequest {
+    pub(crate) collection: Name,
+    pub(crate) epoch: Stamp,
+    /// A fingerprint of the states of all collections that the coordinator knows.
+    pub(crate) catalogue: u64,
+    pub(crate) document: DocumentId,
+    /// The hash of the coordinator's state. A member with the same state does not send it.
+    pub(crate) known: Option<[u8; 32]>,
+}
+
+/// Asks a member for the documents that it has not synced since before a horizon.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct ReviewRequest {
+    /// In the order of their collections.
+    pub(crate) horizons: Vec<Horizon>,
+    /// The last document that the sender has looked at.
+    pub(crate) after: Option<(Name, DocumentId)>,
+    /// Whether the sender refuses the member. It then wants an answer only if the member has synced meanwhile.
+    pub(crate) is_refused: bool,
+}
+
+/// Up to this time, a replica may have forgotten removals that concern the writes of a former member.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub(crate) struct Horizon {
+    /// That replica: the sender, unless it has borrowed the horizon.
+    pub(crate) owner: NodeId,
+    pub(crate) collection: Name,
+    pub(crate) epoch: Stamp,
+    pub(crate) time: u64,
+    /// The writes that the owner claims.
+    pub(crate) versions: VersionVector,
+}
+
+/// Unsynced documents, in the order of their ids.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct ReviewPage {
+    pub(crate) collection: Name,
+    pub(crate) documents: Vec<(DocumentId, DocumentState)>,
+}
+
+/// The entries for former members in the two version vectors of a collection.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct FormerWrites {
+    pub(crate) epoch: Stamp,
+    pub(crate) claimed: Vec<Stamp>,
+    pub(crate) confirmed: Vec<Stamp>,
 }
 
 /// All messages use the bulk lane, so that none delays a heartbeat.
@@ -126,22 +230,57 @@ impl Wire for Message {
                 let size = |change: &Change| match change {
                     Change::Document { state, .. } => of(state),
                     Change::Collection { .. } => {
-                        postcard::experimental::serialized_size(change).map_or(0, |size| size as u64)
+                        postcard::serialized_size(change).map_or(0, |size| size as u64)
                     }
                 };
                 OVERHEAD + changes.iter().map(size).sum::<u64>()
             }
-            _ => postcard::experimental::serialized_size(self).map_or(0, |size| size as u64),
+            Self::LinkProbe { .. } | Self::Announcement => OVERHEAD,
+            _ => postcard::serialized_size(self).map_or(0, |size| size as u64),
         }
     }
 
-    fn true_kinds() -> &'static [&'static str] {
-        wire::KINDS
+    fn kinds() -> Vec<&'static str> {
+        vec![
+            "Push",
+            "Open",
+            "Step",
+            "Documents",
+            "Taken",
+            "Closed",
+            "Clock",
+            "Keep",
+            "Kept",
+            "QuorumRead",
+            "QuorumAnswer",
+            "LinkProbe",
+            "Announcement",
+            "Review",
+            "ReviewAnswer",
+            "FormerWrites",
+        ]
     }
 
     #[inline]
-    fn true_kind(&self, _: NodeId, _: Option<&Blob>) -> Option<&'static str> {
-        wire::true_kind(self)
+    fn kind(&self, _: NodeId, _: Option<&Blob>) -> Option<&'static str> {
+        Some(match self {
+            Self::Push { .. } => "Push",
+            Self::Open { .. } => "Open",
+            Self::Step { .. } => "Step",
+            Self::Documents { .. } => "Documents",
+            Self::Taken { .. } => "Taken",
+            Self::Closed { .. } => "Closed",
+            Self::Clock { .. } => "Clock",
+            Self::Keep { .. } => "Keep",
+            Self::Kept { .. } => "Kept",
+            Self::QuorumRead { .. } => "QuorumRead",
+            Self::QuorumAnswer { .. } => "QuorumAnswer",
+            Self::LinkProbe { .. } => "LinkProbe",
+            Self::Announcement => "Announcement",
+            Self::Review { .. } => "Review",
+            Self::ReviewAnswer { .. } => "ReviewAnswer",
+            Self::FormerWrites { .. } => "FormerWrites",
+        })
     }
 }
 
@@ -450,8 +589,8 @@ pub enum Reply {
     },
 }
 
-/// A record in the log of a replica.
-#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+/// A record in the log of a replica. `encoding.rs` has its bytes.
+#[derive(Clone, Debug, Eq, Hash, PartialEq)]
 pub enum Record {
     /// A record of the store.
     Store(store::Record),
@@ -474,6 +613,11 @@ pub enum Record {
         versions: Vec<(Writer, u64)>,
         /// For each writer, the time that the writer itself has confirmed.
         confirmed: Vec<(Writer, u64)>,
+    },
+    /// The disk is from a backup. The driver appends this to the log at the start, and no replica writes it.
+    Restored {
+        /// The wall time of the restore, in microseconds.
+        wall_micros: u64,
     },
 }
 

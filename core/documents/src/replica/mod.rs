@@ -37,6 +37,7 @@ pub(crate) mod anti_entropy;
 mod clocks;
 mod collections;
 mod commands;
+mod encoding;
 mod failures;
 mod flow;
 mod footprint;
@@ -52,7 +53,6 @@ mod sorted_clocks;
 #[cfg(test)]
 mod tests;
 mod tombstones;
-pub(crate) mod wire;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -79,7 +79,6 @@ use self::quorum::quorum_reads::PendingRead;
 use self::readiness::FirstSync;
 use self::settling::Laps;
 use self::sorted_clocks::SortedClocks;
-use self::wire::Decoded;
 use super::reconcile::{CollectionKey, Entry, EntrySet, Method, Options};
 use super::store::{self, Change, Store};
 use super::{ClockAheadError, DocumentId, Limits, Name, Refusal, Stamp, VersionVector, Writer};
@@ -87,10 +86,12 @@ use crate::node_set::NodeSet;
 use crate::policy::ReconcilePolicy;
 
 pub use crate::experiment::probe::ReplicaProbe;
+pub use crate::experiment::workload::field::Field;
 pub use anti_entropy::coverage::Coverage;
 pub use merging::MergedReplicas;
 pub use messages::{
-    Command, DocumentView, Message, Notice, Record, Reply, SessionId, Timer, Version, VersionError,
+    Command, DocumentView, FormerWrites, Message, Notice, QuorumRequest, Record, Reply, ReviewPage,
+    ReviewRequest, SessionId, Timer, Version, VersionError, WriteId,
 };
 pub use parameters::{Ask, Config, Flaw, Load, Parameters, Peers, Tombstones};
 
@@ -351,10 +352,8 @@ impl Protocol for Replica {
         self.reconciler = policies.factory().map(|factory| Box::new(factory.instance()));
     }
 
-    /// [`Record`] is frozen. No store writes a life of an unlisted writer, so such a one carries the time of the restore.
     fn start_record(occasion: Occasion) -> Option<Record> {
-        let lives = vec![(Writer::unlisted(NodeId(0)), occasion.restore?.version_floor)];
-        Some(Record::Store(store::Record::Lives { lives }))
+        Some(Record::Restored { wall_micros: occasion.restore?.version_floor })
     }
 
     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
@@ -420,6 +419,12 @@ impl Replica {
         self.indexes.get(collection).map(|index| &index.set)
     }
 
+    /// Limits the deletions that it remembers, before its start, so that a test need not make thousands.
+    #[doc(hidden)]
+    pub fn limit_deletions(&mut self, deletions: u32) {
+        self.store = Store::new(self.me, Limits { deletions, ..*self.store.limits() });
+    }
+
     /// The number of writes that wait for the clocks of members.
     pub(crate) fn held_writes(&self) -> usize {
         self.held.as_ref().map_or(0, Vec::len)
@@ -433,7 +438,10 @@ impl Replica {
     }
 
     fn start(&mut self, mut log: Vec<Record>, cx: &mut Context<'_, Self>) {
-        self.restored = log.last().and_then(time_of_restore).inspect(|_| drop(log.pop()));
+        if let Some(&Record::Restored { wall_micros }) = log.last() {
+            self.restored = Some(Time(wall_micros.saturating_mul(1_000)));
+            log.pop();
+        }
         self.find_neighbours(cx);
         self.replay(log);
         let is_empty = self.store.collections().next().is_none();
@@ -473,6 +481,7 @@ impl Replica {
                 Record::Versions { collection, epoch, versions, confirmed } => {
                     known.insert(collection, (epoch, versions, confirmed));
                 }
+                Record::Restored { .. } => {}
             }
         }
         self.index_all();
@@ -561,36 +570,17 @@ impl Replica {
         if !self.others.contains(from) {
             return;
         }
-        let decoded = wire::decode(&message);
-        self.note_received(from, matches!(decoded, Decoded::Announcement), cx.now);
+        self.note_received(from, matches!(message, Message::Announcement), cx.now);
         if self.reviews.block(from, &message) || !self.screen(from, &message, cx) {
-            if let Decoded::Ordinary(Message::Open { session, .. }) = decoded {
-                self.decline(from, *session, cx);
+            if let Message::Open { session, .. } = message {
+                self.decline(from, session, cx);
             }
             return;
         }
-        match decoded {
-            Decoded::Review { id, body } => self.on_review(from, id, body, cx),
-            Decoded::ReviewAnswer { id, body } => self.on_review_answer(from, id, body, cx),
-            Decoded::FormerWrites { session, collection, body } => {
-                self.on_former_writes(from, session, collection, body, cx);
-            }
-            Decoded::QuorumRead(request) => self.on_quorum_read(from, request, cx),
-            Decoded::QuorumAnswer { read, body } if self.reads.contains_key(&read) => {
-                self.on_quorum_answer(from, read, body, cx);
-            }
-            Decoded::QuorumAnswer { read, body } => self.on_unseen_writes(from, read.number, body, cx),
-            Decoded::LinkProbe(number) => cx.send(from, Message::Kept { write: CommandId(number) }),
-            Decoded::Announcement => {}
-            Decoded::Ordinary(_) => self.receive_ordinary(from, message, cx),
-        }
-    }
-
-    fn receive_ordinary(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         match message {
             Message::Push { changes } => self.on_push(from, changes, cx),
             Message::Keep { write, changes } => self.on_keep(from, write, changes, cx),
-            Message::Kept { write } => self.on_kept(from, wire::mark_of(write), cx),
+            Message::Kept { write } => self.on_kept(from, write.mark, cx),
             Message::Open { session, collection, epoch, catalogue, versions, body } => {
                 self.reviews.on_session(from);
                 self.send_catalogue(from, catalogue, cx);
@@ -613,6 +603,20 @@ impl Replica {
                 if self.store.collections().next().is_none() {
                     self.send_catalogue(from, catalogue, cx);
                 }
+            }
+            Message::QuorumRead { read, request } => self.on_quorum_read(from, read, request, cx),
+            Message::QuorumAnswer { read, changes } if self.reads.contains_key(&read) => {
+                self.on_quorum_answer(from, read, changes, cx);
+            }
+            Message::QuorumAnswer { read, changes } => self.on_unseen_writes(from, read.number, changes, cx),
+            Message::LinkProbe { mark } => {
+                cx.send(from, Message::Kept { write: WriteId { mark, asks_for_unseen: false } });
+            }
+            Message::Announcement => {}
+            Message::Review { id, request, .. } => self.on_review(from, id, request, cx),
+            Message::ReviewAnswer { id, page } => self.on_review_answer(from, id, page, cx),
+            Message::FormerWrites { session, collection, writes, .. } => {
+                self.on_former_writes(from, session, &collection, writes, cx);
             }
         }
     }
@@ -815,11 +819,4 @@ impl Replica {
             index.claim(upto);
         }
     }
-}
-
-/// Reads the record of [`Protocol::start_record`].
-fn time_of_restore(record: &Record) -> Option<Time> {
-    let Record::Store(store::Record::Lives { lives }) = record else { return None };
-    let (_, micros) = lives.first().filter(|(writer, _)| writer.is_unlisted())?;
-    Some(Time(micros.saturating_mul(1_000)))
 }

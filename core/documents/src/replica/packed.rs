@@ -17,7 +17,7 @@ pub(super) fn serialize<T: Serialize, S: Serializer>(all: &T, serializer: S) -> 
     if serializer.is_human_readable() {
         return all.serialize(serializer);
     }
-    let plain = postcard::to_allocvec(all).map_err(ser::Error::custom)?;
+    let plain = postcard::to_vec(all).map_err(ser::Error::custom)?;
     if plain.len() > PLAIN_MAX {
         return Err(ser::Error::custom("documents that are longer than may be sent"));
     }
@@ -60,7 +60,7 @@ mod tests {
             let (id, stamp) =
                 (DocumentId::numbered(number), Stamp { time: number + 1, writer: Writer::default() });
             let body = Json::parse(&format!(r#"{{"name":"Person {number}","city":"Pisa"}}"#)).unwrap();
-            let writing = WriteContext { id, schema: &schema, limits: &limits, stamp, has_past: false };
+            let writing = WriteContext::new(id, &schema, &limits, stamp);
             (id, DocumentState::put(None, &body, &writing).unwrap())
         };
         Packed((0..count).map(document).collect())
@@ -70,9 +70,9 @@ mod tests {
     fn documents_are_the_same_unpacked_and_fewer_bytes_on_the_way() {
         for count in [0, 1, 1_000] {
             let all = documents(count);
-            let bytes = postcard::to_allocvec(&all).unwrap();
+            let bytes = postcard::to_vec(&all).unwrap();
             assert_eq!(postcard::from_bytes::<Packed>(&bytes).unwrap(), all);
-            let plain = postcard::to_allocvec(&all.0).unwrap();
+            let plain = postcard::to_vec(&all.0).unwrap();
             assert!(count < 1_000 || bytes.len() * 2 < plain.len(), "{} of {}", bytes.len(), plain.len());
             let text = serde_json::to_string(&all).unwrap();
             assert_eq!(serde_json::from_str::<Packed>(&text).unwrap(), all);
@@ -81,9 +81,9 @@ mod tests {
 
     #[test]
     fn what_claims_too_much_or_is_damaged_is_refused_before_it_takes_memory() {
-        let packed = |bytes: Vec<u8>| postcard::to_allocvec(&Bytes::from(bytes)).unwrap();
+        let packed = |bytes: Vec<u8>| postcard::to_vec(&Bytes::from(bytes)).unwrap();
         let read = |bytes: Vec<u8>| postcard::from_bytes::<Packed>(&packed(bytes)).is_ok();
-        let plain = postcard::to_allocvec(&documents(10).0).unwrap();
+        let plain = postcard::to_vec(&documents(10).0).unwrap();
         let good = block::compress_prepend_size(&plain);
         assert!(read(good.clone()));
         for claimed in [u32::MAX, PLAIN_MAX as u32 + 1, plain.len() as u32 - 1] {

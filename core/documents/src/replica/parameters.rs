@@ -6,6 +6,7 @@ use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Bytes, Probability};
 
+use crate::experiment::workload::field::Field;
 use crate::reconcile::{Method, Order};
 use crate::{Deletes, Name};
 
@@ -137,7 +138,7 @@ choice! {
 
 settings! {
     /// The commands of clients. Either random commands on random documents, with a given share of each kind;
-    /// the rest are reads. Or a script, where each client has its own document.
+    /// the rest are reads. If the shares exceed 1, the defaults give way. Or a script, where each client has its own document.
     pub struct Load {
         /// Name of the collection.
         pub collection: String = String::from("documents"), in 1..=64;
@@ -156,6 +157,16 @@ settings! {
         pub updates: Probability = Probability::of(0.4);
         /// Share of commands that delete a document.
         pub deletes: Probability = Probability::NEVER;
+        /// Number of replicas that must have a write or a deletion on disk before its answer. The replica that the client
+        /// asks is one of them.
+        pub write_copies: u32 = 1, in 1..=10_000;
+        /// Number of replicas whose states a read of a document merges. The replica that the client asks is one of them.
+        pub read_copies: u32 = 1, in 1..=10_000;
+        /// The exponent of Zipf's law, by which commands draw their documents. With 0, all are equally popular.
+        pub zipf: f64 = 0.0, in 0.0..=10.0;
+        /// The kind of the fields. If set, the collection and its `documents` exist from the start. Otherwise, fields are
+        /// registers, and a document exists once a client has put it.
+        pub field: Option<Field> = None;
     }
     verify = Load::consistent;
 }

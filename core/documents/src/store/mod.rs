@@ -19,7 +19,7 @@ use self::index::CollectionIndex;
 pub use self::log::{Change, Record};
 pub use self::query::{Feed, FeedItem, Filter, Order, Page, Query, Test};
 use super::collection::{CollectionState, ID_FIELD, Name};
-use super::document::{DocumentState, Rules, WriteContext};
+use super::document::{DocumentState, WriteContext};
 use super::text::{members, string};
 use super::{Clock, DocumentId, FieldKind, Limits, Pointer, Refusal, Schema, Stamp, VersionVector, Writer};
 use seedbed_contract::{Json, NodeId, Time};
@@ -148,14 +148,14 @@ impl Store {
     /// Adds a flaw, for scenarios that show it: the store stamps writes by its own clock alone. So a write
     /// may get an older stamp than a document that its writer has read, and be lost.
     #[must_use]
-    pub fn with_own_clock(mut self) -> Self {
+    pub(crate) fn with_own_clock(mut self) -> Self {
         self.has_own_clock = true;
         self
     }
 
     /// An empty store with the same settings.
     #[must_use]
-    pub fn emptied(&self) -> Self {
+    pub(crate) fn emptied(&self) -> Self {
         let &Self { writer, has_own_clock, has_earlier_rules, incarnation, .. } = self;
         Self { writer, has_own_clock, has_earlier_rules, incarnation, ..Self::new(self.node, self.limits) }
     }
@@ -174,7 +174,7 @@ impl Store {
 
     /// The latest time that a stamp of another replica may have.
     #[must_use]
-    pub const fn latest_allowed(&self, wall: Time) -> u64 {
+    pub(crate) const fn latest_allowed(&self, wall: Time) -> u64 {
         Clock::latest_allowed(wall, self.limits.clock_ahead_ms)
     }
 
@@ -255,7 +255,7 @@ impl Store {
 
     /// Whether the collection has fields that can hold several concurrent values.
     #[must_use]
-    pub fn keeps_siblings(&self, name: &str) -> bool {
+    pub(crate) fn keeps_siblings(&self, name: &str) -> bool {
         let created = self.collections.get(name).and_then(|stored| stored.state.created.as_ref());
         created.is_some_and(|(_, schema)| schema.fields().any(|(_, kind)| kind == FieldKind::MultiValue))
     }
@@ -332,11 +332,10 @@ impl Store {
         expected: Option<&[u8; 32]>,
         wall: Time,
     ) -> Result<WriteResult, Refusal> {
-        let rules = Rules { replaced, ..self.rules() };
         self.write(name, id, wall, |old, writing| {
             let old = old.ok_or(Refusal::NoSuchDocument)?;
             check(Some(old), expected)?;
-            old.collect_and_patch(settled, patch, writing, rules)
+            old.collect_and_patch(settled, patch, &WriteContext { replaced, ..*writing })
         })
     }
 
@@ -350,8 +349,8 @@ impl Store {
     ) -> Result<DocumentState, Refusal> {
         let (_, schema) = self.index(name.as_str())?.0.created.as_ref().ok_or(Refusal::NoSuchCollection)?;
         let stamp = Stamp { time: self.clock().max(state.version()).time + 1, writer: self.writer };
-        let writing = WriteContext { id, schema, limits: &self.limits, stamp, has_past: false };
-        state.collect_and_patch(0, patch, &writing, Rules { replaced, ..self.rules() })
+        let writing = WriteContext::new(id, schema, &self.limits, stamp);
+        state.patch(patch, &WriteContext { has_earlier_rules: self.has_earlier_rules, replaced, ..writing })
     }
 
     /// Deletes a document that has outlived its collection.
@@ -359,18 +358,14 @@ impl Store {
         let stored = self.collections.get(name)?;
         let stamp = self.clock.tick(wall, self.writer);
         let schema = &Schema::default();
-        let writing = WriteContext { id, schema, limits: &self.limits, stamp, has_past: false };
-        let tombstone = stored.index.get(id)?.state.delete_again(Rules::default(), &writing).ok()?;
+        let writing = WriteContext::new(id, schema, &self.limits, stamp);
+        let tombstone = stored.index.get(id)?.state.delete_again(&writing).ok()?;
         Some(self.take(Change::Document {
             collection: name.clone(),
             epoch: stored.state.epoch,
             id,
             state: tombstone,
         }))
-    }
-
-    const fn rules(&self) -> Rules<'static> {
-        Rules { are_earlier: self.has_earlier_rules, replaced: None }
     }
 
     /// Deletes a document. If `expected` is given, the document's current state must have this hash.
@@ -384,11 +379,10 @@ impl Store {
         expected: Option<&[u8; 32]>,
         wall: Time,
     ) -> Result<WriteResult, Refusal> {
-        let rules = self.rules();
         self.write(name, id, wall, |old, writing| {
             let old = old.ok_or(Refusal::NoSuchDocument)?;
             check(Some(old), expected)?;
-            old.delete_under(rules, writing)
+            old.delete(writing)
         })
     }
 
@@ -397,7 +391,7 @@ impl Store {
     /// # Errors
     /// If the collection does not exist, the document is deleted already, or the other replica's clock is too
     /// far ahead.
-    pub fn delete_returned(
+    pub(crate) fn delete_returned(
         &mut self,
         name: &str,
         id: DocumentId,
@@ -405,8 +399,7 @@ impl Store {
         wall: Time,
     ) -> Result<WriteResult, Refusal> {
         self.clock.see(state.version(), wall, self.limits.clock_ahead_ms)?;
-        let rules = self.rules();
-        self.write(name, id, wall, |_, writing| state.delete_again(rules, writing))
+        self.write(name, id, wall, |_, writing| state.delete_again(writing))
     }
 
     /// Records that the collection has the writes of all earlier lives of this replica, as far as any replica
@@ -506,7 +499,7 @@ impl Store {
 
     /// The part of [`memory`](Self::memory) that tombstones take.
     #[must_use]
-    pub fn tombstone_memory(&self) -> u64 {
+    pub(crate) fn tombstone_memory(&self) -> u64 {
         self.collections.values().map(|stored| stored.index.tombstone_memory()).sum()
     }
 
@@ -572,7 +565,7 @@ impl Store {
     /// The writes of one writer after `time`, oldest first. For each document, only the latest one that it
     /// has merged. A replica that has received all later writes of all writers, with the states of their
     /// documents, has everything that this store has.
-    pub fn written_since(
+    pub(crate) fn written_since(
         &self,
         name: &str,
         writer: Writer,
@@ -607,8 +600,11 @@ impl Store {
         let (_, schema) = stored.state.created.as_ref().ok_or(Refusal::NoSuchCollection)?;
         let mut clock = self.clock;
         let stamp = clock.tick(wall, self.writer);
-        let has_past = stored.is_complete;
-        let writing = WriteContext { id, schema, limits: &self.limits, stamp, has_past };
+        let writing = WriteContext {
+            has_past: stored.is_complete,
+            has_earlier_rules: self.has_earlier_rules,
+            ..WriteContext::new(id, schema, &self.limits, stamp)
+        };
         let old = stored.index.get(id).map(|entry| &entry.state);
         let state = change(old, &writing)?;
         let state = if self.has_earlier_rules { state.shortened() } else { state };

@@ -505,7 +505,7 @@ fn value(path: &Pointer, id: DocumentId, state: &DocumentState) -> Option<String
 }
 
 fn hash(content: impl Serialize) -> u64 {
-    let bytes = postcard::to_allocvec(&content).unwrap_or_default();
+    let bytes = postcard::to_vec(&content).unwrap_or_default();
     let hash = blake3::hash(&bytes);
     hash.as_bytes().first_chunk().copied().map_or(0, u64::from_le_bytes)
 }

@@ -13,7 +13,7 @@ const BYTES_MAX: usize = 4_608;
 /// Encodes a token.
 pub(super) fn seal(content: &impl Serialize) -> String {
     // Writing to memory fails only if there is none left.
-    let mut bytes = postcard::to_allocvec(content).unwrap_or_default();
+    let mut bytes = postcard::to_vec(content).unwrap_or_default();
     bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
     BASE64URL_NOPAD.encode(&bytes)
 }

@@ -1,7 +1,7 @@
 //! The bully algorithm as a subject of experiments.
 
-use seedbed_contract::__private::Readers;
 use seedbed_contract::raw::RawWriter;
+use seedbed_contract::unused_key::Readers;
 use seedbed_contract::{
     Answer, Check, Declarations, Dice, Duration, FaultKind, Metric, NodeId, Subject, Turn, UnusedKey,
 };

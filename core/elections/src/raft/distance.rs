@@ -73,17 +73,18 @@ impl Distance {
     }
 }
 
-/// What a leader adds to its timeouts for answers: the round trip to a majority, unless that is near.
-#[must_use]
-pub fn round_trip_allowance(raft: &Raft) -> Duration {
-    let Distance { is_enabled, smoothed_round_trip, .. } = raft.distance;
-    let is_far = smoothed_round_trip * NEAR_PART > raft.config.parameters.timeout_max;
-    if is_enabled && is_far { smoothed_round_trip } else { Duration::ZERO }
-}
-
 impl Raft {
     /// How long a leader waits for the answer to a heartbeat.
     pub(super) fn answer_timeout(&self) -> Duration {
-        self.config.parameters.timeout_max + round_trip_allowance(self)
+        self.config.parameters.timeout_max + self.round_trip_allowance()
+    }
+
+    /// What a leader adds to its timeouts for answers: the round trip to a majority, unless that is near.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn round_trip_allowance(&self) -> Duration {
+        let Distance { is_enabled, smoothed_round_trip, .. } = self.distance;
+        let is_far = smoothed_round_trip * NEAR_PART > self.config.parameters.timeout_max;
+        if is_enabled && is_far { smoothed_round_trip } else { Duration::ZERO }
     }
 }

@@ -33,12 +33,6 @@ impl Around {
     }
 }
 
-/// Where the node's log ends, as far as the election knows.
-#[must_use]
-pub const fn log_end(raft: &Raft) -> Position {
-    raft.last
-}
-
 impl Raft {
     /// Takes over where the log ends, and up to where it is known to be committed.
     pub fn set_log(&mut self, last: Position, committed: Position) {
@@ -158,5 +152,12 @@ impl Raft {
             Role::Leader(leadership) => leadership.majority(),
             _ => None,
         }
+    }
+
+    /// Where the node's log ends, as far as the election knows.
+    #[must_use]
+    #[doc(hidden)]
+    pub const fn log_end(&self) -> Position {
+        self.last
     }
 }

@@ -10,30 +10,6 @@ use super::{NO_ROUND, Raft, Role};
 /// may work in one direction only.
 const TIMEOUTS_MAX: u64 = 25;
 
-/// A message of the log has come from a member.
-pub fn hear_member(raft: &mut Raft, member: NodeId, now: Time) {
-    if let Role::Leader(leadership) = &mut raft.role
-        && raft.voters.contains(member)
-    {
-        leadership.contacts.insert(member, now);
-    }
-}
-
-/// Whether this node follows that one, and its next heartbeat is late.
-#[must_use]
-pub fn misses_heartbeat(raft: &Raft, from: NodeId, now: Time) -> bool {
-    let interval = raft.config.parameters.heartbeat;
-    let late = interval + Duration::from_nanos(interval.as_nanos() / 2);
-    let is_late = raft.heard.is_some_and(|heard| now.since(heard) >= late);
-    is_late && raft.leader == Some(from) && matches!(raft.role, Role::Follower)
-}
-
-/// Takes another message of the leader for the heartbeat that waits behind it, and lets the leader know.
-pub fn excuse_heartbeat(raft: &mut Raft, leader: NodeId, cx: &mut Context<'_, Raft>) {
-    debug_assert!(misses_heartbeat(raft, leader, cx.now), "only the present leader is excused");
-    raft.on_heartbeat(leader, raft.term, NO_ROUND, cx);
-}
-
 impl Raft {
     /// Whether this leader still hears from a majority, whose answers to heartbeats are probably only queued.
     pub(super) fn is_in_contact(&self, me: NodeId, now: Time) -> bool {
@@ -42,5 +18,32 @@ impl Raft {
         let is_heard = |voter| voter == me || leadership.contacts.get(&voter).is_some_and(is_recent);
         now.since(leadership.heard_majority()) < self.config.parameters.timeout_max * TIMEOUTS_MAX
             && self.voters.is_quorum(is_heard)
+    }
+
+    /// Takes another message of the leader for the heartbeat that waits behind it, and lets the leader know.
+    #[doc(hidden)]
+    pub fn excuse_heartbeat(&mut self, leader: NodeId, cx: &mut Context<'_, Raft>) {
+        debug_assert!(self.misses_heartbeat(leader, cx.now), "only the present leader is excused");
+        self.on_heartbeat(leader, self.term, NO_ROUND, cx);
+    }
+
+    /// A message of the log has come from a member.
+    #[doc(hidden)]
+    pub fn hear_member(&mut self, member: NodeId, now: Time) {
+        if let Role::Leader(leadership) = &mut self.role
+            && self.voters.contains(member)
+        {
+            leadership.contacts.insert(member, now);
+        }
+    }
+
+    /// Whether this node follows that one, and its next heartbeat is late.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn misses_heartbeat(&self, from: NodeId, now: Time) -> bool {
+        let interval = self.config.parameters.heartbeat;
+        let late = interval + Duration::from_nanos(interval.as_nanos() / 2);
+        let is_late = self.heard.is_some_and(|heard| now.since(heard) >= late);
+        is_late && self.leader == Some(from) && matches!(self.role, Role::Follower)
     }
 }

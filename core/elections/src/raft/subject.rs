@@ -1,6 +1,6 @@
 //! Raft's election as a subject of experiments.
 
-use seedbed_contract::__private::{Fitting, ModelRemarks};
+use seedbed_contract::hardware::{Fitting, ModelRemarks};
 use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::{

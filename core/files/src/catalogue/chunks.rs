@@ -46,7 +46,7 @@ impl Chunk {
     }
 
     pub(crate) fn location(&self, id: BlobId) -> Location {
-        Location { id, length: self.length, holders: Nodes::from_slice(&self.holders) }
+        Location { id, length: self.length, holders: Nodes::from(&self.holders[..]) }
     }
 }
 

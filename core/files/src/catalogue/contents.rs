@@ -7,26 +7,6 @@ use super::relocation::layout_of_one;
 use super::{Catalogue, Chunks, File, Location, Part, PartKey, StoredPart};
 use crate::{Files, Layout, cipher};
 
-/// The parts of a file or an upload, in their order, with their numbers. These begin anew in each segment.
-pub fn parts_of(catalogue: &Catalogue, object: u64) -> impl Iterator<Item = (u32, Part)> {
-    catalogue.stored_parts(object).filter_map(|(key, part)| {
-        let chunk = catalogue.chunks.location(part.chunk)?;
-        Some((key.index, Part { chunk, checksum: part.checksum.clone() }))
-    })
-}
-
-/// One copy of all content in a deployed store, without what sealing adds: its distinct chunks, and the files that the catalogue
-/// holds itself. The chunks of deleted files count until they are freed. None if the node has no vote, so that its replica may be
-/// missing or old.
-#[must_use]
-pub fn unique_bytes(node: &Files) -> Option<u64> {
-    let catalogue = node.log.members().is_voter(node.me).then(|| node.log.machine())?;
-    let groups = catalogue.chunks.groups();
-    let in_chunks =
-        groups.map(|(_, group)| group.bytes.saturating_sub(group.chunks * cipher::OVERHEAD as u64));
-    Some(in_chunks.sum::<u64>() + catalogue.inline_bytes)
-}
-
 impl Catalogue {
     /// All files, in the order of their names.
     pub fn all_files(&self) -> impl Iterator<Item = (&str, &File)> {
@@ -35,8 +15,8 @@ impl Catalogue {
 
     /// The chunks of a file or an upload, in their order. Each comes with the number of its part. A shared chunk may come
     /// several times.
-    pub fn chunks_of(&self, object: u64) -> impl Iterator<Item = (u32, Location)> {
-        parts_of(self, object).map(|(index, part)| (index, part.chunk))
+    pub(crate) fn chunks_of(&self, object: u64) -> impl Iterator<Item = (u32, Location)> {
+        self.parts_of(object).map(|(index, part)| (index, part.chunk))
     }
 
     /// How much it must keep: its shares, its files with their bytes, and the uploads and deleted files whose time is not over.
@@ -81,11 +61,6 @@ impl Catalogue {
         objects.flat_map(move |(name, object)| self.chunks_of(object).map(move |(_, chunk)| (name, chunk)))
     }
 
-    /// The files from this name on.
-    pub fn files_from(&self, name: &str) -> impl Iterator<Item = (&str, &File)> {
-        self.files.range(name).map(|(name, file)| (&**name, &**file))
-    }
-
     /// Takes a file off the list, to save memory. Its chunks stay.
     pub fn forget(&mut self, name: &str) {
         self.audit = super::invariants::Audit::Off;
@@ -110,5 +85,28 @@ impl Catalogue {
             self.chunks.insert(*id, chunk);
         }
         self.held_until = None;
+    }
+
+    /// The parts of a file or an upload, in their order, with their numbers. These begin anew in each segment.
+    pub(super) fn parts_of(&self, object: u64) -> impl Iterator<Item = (u32, Part)> {
+        self.stored_parts(object).filter_map(|(key, part)| {
+            let chunk = self.chunks.location(part.chunk)?;
+            Some((key.index, Part { chunk, checksum: part.checksum.clone() }))
+        })
+    }
+}
+
+impl Files {
+    /// One copy of all content in a deployed store, without what sealing adds: its distinct chunks, and the files that the catalogue
+    /// holds itself. The chunks of deleted files count until they are freed. None if the node has no vote, so that its replica may be
+    /// missing or old.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn unique_bytes(&self) -> Option<u64> {
+        let catalogue = self.log.members().is_voter(self.me).then(|| self.log.machine())?;
+        let groups = catalogue.chunks.groups();
+        let in_chunks =
+            groups.map(|(_, group)| group.bytes.saturating_sub(group.chunks * cipher::OVERHEAD as u64));
+        Some(in_chunks.sum::<u64>() + catalogue.inline_bytes)
     }
 }

@@ -24,7 +24,6 @@ use serde::{Deserialize, Serialize};
 
 pub(super) use chunks::Chunks;
 pub use chunks::Location;
-pub use contents::{parts_of, unique_bytes};
 pub use entry::{Condition, Entry, Metadata, NewChunk, Receipt, Report, Rules};
 pub use error::FileError;
 pub use files::{File, NAME_MAX, check_name};
@@ -33,7 +32,7 @@ pub use objects::{
     ObjectEntry, ObjectError, ObjectQuery, PlacedSegment, SEGMENTS_MAX, Segment,
 };
 pub use query::{Answer, Census, Listing, Part, Query};
-pub use relocation::{Relocation, relocated_parts_of};
+pub use relocation::Relocation;
 pub use shares::{Person, Share, VIEW_SECONDS, VIEWS_MAX, Viewer};
 pub use uploads::Upload;
 pub use usage::Quota;
@@ -247,7 +246,7 @@ impl Machine for Catalogue {
 impl Catalogue {
     /// Whether the catalogue has reached `catalogue_max`, and refuses new content.
     pub(crate) fn is_full(&self) -> bool {
-        self.estimated_memory() >= self.parameters.catalogue_bytes_max()
+        self.estimated_memory() >= self.parameters.catalogue_max.0
     }
 
     /// What counts against `catalogue_max`.

@@ -121,9 +121,9 @@ impl Catalogue {
             && let Some(item) = items.next()
         {
             // Writing to memory fails only if there is none left.
-            bytes = postcard::to_extend(&item, bytes).unwrap_or_default();
+            bytes = postcard::serialize_with_flavor(&item, bytes).unwrap_or_default();
         }
-        let next = items.next().and_then(|item| postcard::to_allocvec(&item).ok());
+        let next = items.next().and_then(|item| postcard::to_vec(&item).ok());
         Page { bytes: bytes.into(), next: next.map(Bytes::from) }
     }
 

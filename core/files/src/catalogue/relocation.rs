@@ -5,7 +5,7 @@ use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{NodeId, Time};
 
 use super::pages::{Item, PAGE};
-use super::{Catalogue, File, Location, Part, parts_of};
+use super::{Catalogue, File, Location, Part};
 use crate::{Layout, NodeState, StorageNode};
 
 /// Does to the pages of a catalogue what [`Catalogue::move_to`] does to the whole.
@@ -22,11 +22,6 @@ pub struct Relocation {
 pub(super) fn layout_of_one(layout: Layout, node: NodeId, now: Time) -> Layout {
     let only = StorageNode { state: NodeState::Down, since: now, ..StorageNode::default() };
     Layout { nodes: [(node, only)].into_iter().collect(), ..layout }
-}
-
-/// After the last page: see [`parts_of`].
-pub fn relocated_parts_of(relocation: &Relocation, object: u64) -> impl Iterator<Item = (u32, Part)> {
-    parts_of(&relocation.outline, object)
 }
 
 impl Relocation {
@@ -47,7 +42,7 @@ impl Relocation {
                 Item::Head { identity, index, now, freed, rules, layout } => {
                     let layout = layout_of_one(layout, self.node, now);
                     let head = Item::Head { identity, index, now, freed, rules, layout };
-                    rewritten = postcard::to_extend(&head, rewritten).ok()?;
+                    rewritten = postcard::serialize_with_flavor(&head, rewritten).ok()?;
                 }
                 Item::File(name, file) => {
                     if file.inline.is_empty() {
@@ -74,13 +69,13 @@ impl Relocation {
         Some(rewritten.into())
     }
 
-    /// After the last page: see [`Catalogue::chunks_of`].
-    pub fn chunks_of(&self, object: u64) -> impl Iterator<Item = (u32, Location)> {
+    /// After the last page: the chunks of a file or an upload, in their order.
+    pub(crate) fn chunks_of(&self, object: u64) -> impl Iterator<Item = (u32, Location)> {
         self.outline.chunks_of(object)
     }
 
     /// After the last page: the chunks of unfinished uploads, each with the name of its file.
-    pub fn chunks_of_uploads(&self) -> impl Iterator<Item = (&str, Location)> {
+    pub(crate) fn chunks_of_uploads(&self) -> impl Iterator<Item = (&str, Location)> {
         self.outline.needed_chunks()
     }
 
@@ -100,9 +95,15 @@ impl Relocation {
                 && let Some(item) = items.next()
             {
                 // Writing to memory fails only if there is none left.
-                bytes = postcard::to_extend(&item, bytes).unwrap_or_default();
+                bytes = postcard::serialize_with_flavor(&item, bytes).unwrap_or_default();
             }
             (!bytes.is_empty()).then(|| bytes.into())
         })
+    }
+
+    /// After the last page: the parts of a file or an upload, in their order, with their numbers.
+    #[doc(hidden)]
+    pub fn parts_of(&self, object: u64) -> impl Iterator<Item = (u32, Part)> {
+        self.outline.parts_of(object)
     }
 }

@@ -43,7 +43,7 @@ pub struct Descriptor {
     /// A hash of the keys of all chunks up to this one.
     pub(super) running_hash: [u8; 32],
     /// The BLAKE3 chaining value of each MiB of the file that ends in this part, if the gateway needs them. The last MiB may be short.
-    pub subtrees: SmallVec<[[u8; 32]; 2]>,
+    pub subtrees: SmallVec<[u8; 32], 2>,
 }
 
 /// The stored form. Postcard begins it with the number of the variant.
@@ -54,7 +54,7 @@ enum Versioned {
 
 impl Descriptor {
     pub(super) fn seal(self, file_key: &[u8; 32], index: u32, nonce: [u8; NONCE_LEN]) -> Option<Bytes> {
-        let encoded = postcard::to_allocvec(&Versioned::First(self)).ok()?;
+        let encoded = postcard::to_vec(&Versioned::First(self)).ok()?;
         debug_assert!(encoded.len() > blake3::OUT_LEN, "its length tells a descriptor from a chaining value");
         cipher::seal(file_key, Purpose::Checksum(index), nonce, encoded)
     }

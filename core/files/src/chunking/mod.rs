@@ -21,7 +21,7 @@ pub(crate) use self::scopes::has_flaw;
 pub use self::sealer::{KeyedChunk, Sealer, SingleChunk};
 pub(crate) use self::sealer::{SimulatedChunk, has_fixed_nonce, masked};
 use crate::policy::{ChunkerPolicy, property_of};
-use crate::{CHUNK, Config, FILE_MAX};
+use crate::{CHUNK, FILE_MAX};
 
 /// The maximum number of parts of one upload.
 pub(crate) const PARTS_MAX: u32 = (FILE_MAX / CHUNK as u64) as u32;
@@ -42,12 +42,6 @@ pub enum ChunkingError {
 pub struct Chunking {
     chunker: Option<Factory<dyn ChunkerPolicy>>,
     deduplication: Option<Factory<dyn DeduplicationPolicy>>,
-}
-
-/// None if a node has neither a chunker nor deduplication.
-#[must_use]
-pub const fn chunking(config: &Config) -> Option<&Chunking> {
-    config.chunking.as_ref()
 }
 
 /// The keys `chunker` and `deduplication` of `[policy]`.

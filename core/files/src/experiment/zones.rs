@@ -2,8 +2,8 @@
 
 use std::any::Any;
 
-use seedbed_contract::__private::{Fitting, Hardware, ModelRemarks, NodeClass, Reconfigure};
 use seedbed_contract::NodeId;
+use seedbed_contract::hardware::{Fitting, Hardware, ModelRemarks, NodeClass, Reconfigure};
 use seedbed_contract::settings::Setting;
 
 use crate::catalogue::NODES_MAX;

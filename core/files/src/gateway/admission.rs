@@ -21,18 +21,6 @@ pub(crate) struct Backlog {
     download: Duration,
 }
 
-/// Whether a node has the bandwidth for a further upload.
-#[must_use]
-pub fn admits_upload(node: &Files) -> bool {
-    node.backlog.upload <= WAIT_MAX
-}
-
-/// Whether a node has the bandwidth for a further download, which begins with this chunk.
-#[must_use]
-pub fn admits_download(node: &Files, first: BlobId) -> bool {
-    node.backlog.download <= WAIT_MAX || node.inventory.has(first)
-}
-
 impl Files {
     /// Measures the backlog, and refuses the uploads that have come in excess since the last heartbeat.
     pub(crate) fn shed_load(&mut self, cx: &mut Cx<'_>) {
@@ -62,5 +50,19 @@ impl Files {
                 None => self.fail_write(id, BUSY, cx),
             }
         }
+    }
+
+    /// Whether a node has the bandwidth for a further upload.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn admits_upload(&self) -> bool {
+        self.backlog.upload <= WAIT_MAX
+    }
+
+    /// Whether a node has the bandwidth for a further download, which begins with this chunk.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn admits_download(&self, first: BlobId) -> bool {
+        self.backlog.download <= WAIT_MAX || self.inventory.has(first)
     }
 }

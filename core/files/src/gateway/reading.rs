@@ -28,7 +28,7 @@ impl Files {
         let id = chunk.id;
         let is_new = !self.reads.contains_key(&id) && !self.shard_reads.contains_key(&id);
         if let Some(delay) =
-            self.config.parameters.hedge_after().filter(|_| is_new && !matches!(waiter, Waiter::Copy(_)))
+            self.config.parameters.hedge_after.filter(|_| is_new && !matches!(waiter, Waiter::Copy(_)))
         {
             self.alarms.set_hedge(id, delay, cx);
         }

@@ -5,7 +5,7 @@ use seedbed_contract::{Blob, BlobId, NodeId, Time};
 use seedbed_core_log::Refusal;
 use serde::Serialize;
 
-use super::admission::{BUSY, admits_upload};
+use super::admission::BUSY;
 use super::transfers::{Direction, Patience};
 use crate::catalogue::WITH_CHUNKERS;
 use crate::layout::Nodes;
@@ -100,7 +100,7 @@ impl Files {
             return self.reply(waiter, Reply::Refused(Refusal::TooNew.into()), cx);
         }
         // A longer file was admitted before its upload began.
-        if !admits_upload(self)
+        if !self.admits_upload()
             && matches!(waiter, Waiter::Client(_))
             && !matches!(entry, Entry::Append { .. })
         {

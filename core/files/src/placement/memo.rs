@@ -41,7 +41,7 @@ impl Memo {
     /// The targets of a chunk, if they are remembered.
     pub(crate) fn get(&self, chunk: &Location) -> Option<Nodes> {
         let known = self.known.get(&chunk.id)?;
-        (known.holders == chunk.holders).then(|| Nodes::from_slice(&known.targets))
+        (known.holders == chunk.holders).then(|| Nodes::from(&known.targets[..]))
     }
 
     /// The targets of a chunk in the layout that the memo has last followed.

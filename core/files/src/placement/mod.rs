@@ -120,7 +120,7 @@ impl Custom {
                 self.policy.illegal(input.call(), format!("node {} is chosen twice", node.0));
             }
         }
-        Nodes::from_slice(answer)
+        Nodes::from(answer)
     }
 }
 

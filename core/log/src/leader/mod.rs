@@ -10,7 +10,6 @@ use std::collections::VecDeque;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, Machine, NodeId, Opening, Time};
-use seedbed_core_elections::__private::round_trip_allowance;
 use seedbed_core_elections::raft::{Position, Raft};
 use serde::Serialize;
 use smallvec::SmallVec;
@@ -173,7 +172,7 @@ impl<M: Machine> Group<M> {
     pub(super) fn replicate(&mut self, cx: &mut Cx<'_, M>) {
         self.persist_as_leader(cx);
         let Some(leading) = &self.leading else { return };
-        let mut ready = SmallVec::<[NodeId; 4]>::new();
+        let mut ready = SmallVec::<NodeId, 4>::new();
         let mut next_batch = Time::MAX;
         for (node, progress) in &leading.followers {
             if !progress.may_send(&self.log) {
@@ -213,7 +212,7 @@ impl<M: Machine> Group<M> {
         let entries = self.log.batch(progress.next_index, BATCH_ENTRIES_MAX, progress.batch_bytes_max());
         progress.on_sent(entries.len(), &self.log, cx.now);
         let after = Position { term: before, index: after };
-        let mut terms = SmallVec::<[u64; 4]>::from_slice(&[before]);
+        let mut terms = SmallVec::<u64, 4>::from([before]);
         for entry in &entries {
             if terms.last() != Some(&entry.term) {
                 terms.push(entry.term);
@@ -336,7 +335,7 @@ impl<M: Machine> Group<M> {
 
     /// Retransmits to each follower whose answer is overdue, and probes each one whose `matchIndex` is still unknown.
     fn resend_unanswered(&mut self, cx: &mut Cx<'_, M>) {
-        let patience = self.config.parameters.timeout_min + round_trip_allowance(&self.raft);
+        let patience = self.config.parameters.timeout_min + self.raft.round_trip_allowance();
         let Some(leading) = &self.leading else { return };
         let mut late = Vec::new();
         for (node, progress) in &leading.followers {
@@ -449,7 +448,7 @@ impl<M: Machine> Group<M> {
             return self.step_election(Raft::resign, cx);
         }
         // The successor needs one round trip to catch up, and one to campaign.
-        let transfer_timeout = patience + round_trip_allowance(&self.raft) * 2;
+        let transfer_timeout = patience + self.raft.round_trip_allowance() * 2;
         if let Some(leading) = &mut self.leading
             && leading.transfer.is_some_and(|transfer| cx.now.since(transfer.since) >= transfer_timeout)
         {

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use seedbed_contract::__private::time_at_min_rate;
+use seedbed_contract::progress::time_at_min_rate;
 use seedbed_contract::{Duration, Machine, NodeId, Time};
 use seedbed_core_elections::raft::Position;
 use serde::Serialize;

@@ -40,7 +40,7 @@ impl Machine for List {
     fn page(&mut self, place: &[u8]) -> Page {
         let at = place.first().copied().unwrap_or_default();
         let next = self.0.len() > usize::from(at) + 1;
-        let bytes = postcard::to_allocvec(&self.0.get(usize::from(at))).unwrap().into();
+        let bytes = postcard::to_vec(&self.0.get(usize::from(at))).unwrap().into();
         Page { bytes, next: next.then(|| Bytes::from(vec![at + 1])) }
     }
     fn load(&mut self, page: &[u8]) -> bool {

@@ -5,10 +5,8 @@ use seedbed_contract::{
     Blob, BlobId, BlobState, CommandId, Findings, NodeId, Observation, Probe, RunEvent, Stopwatch, Time,
     View, unknown_condition,
 };
-use seedbed_core_files::__private::{
-    DOWNLOAD_FAILED, DOWNLOADS, Tally, Transfer, TransferEnd, UPLOAD_FAILED, UPLOADS,
-};
 use seedbed_core_files::shared_metrics::{STORED_BYTES, reveals};
+use seedbed_core_files::{DOWNLOAD_FAILED, DOWNLOADS, Tally, Transfer, TransferEnd, UPLOAD_FAILED, UPLOADS};
 
 use super::{
     Chunks, Command, Config, File, GATEWAY, Gateway, Notice, Placed, Refusal, Reply, Storage, blobs, digest,

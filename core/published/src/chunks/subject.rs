@@ -4,8 +4,8 @@ use seedbed_contract::{
     Answer, BlobId, Check, Declarations, Dice, Directions, Duration, Metric, NodeId, Store, Subject, Turn,
     UnusedKey,
 };
-use seedbed_core_files::__private::{DOWNLOAD_FAILED, DOWNLOADS, UPLOAD_FAILED, UPLOADS};
 use seedbed_core_files::shared_metrics;
+use seedbed_core_files::{DOWNLOAD_FAILED, DOWNLOADS, UPLOAD_FAILED, UPLOADS};
 
 use super::content::REAL_MAX;
 use super::{Chunks, ChunksProbe, Command, Config, GATEWAY, Job, Load, Parameters, Refusal, Reply};

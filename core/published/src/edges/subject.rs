@@ -123,13 +123,6 @@ impl Subject for Edges {
         ]
     }
 
-    fn supply(
-        load: &mut Load,
-        read: &mut dyn FnMut(&str) -> Result<String, String>,
-    ) -> Result<(), (&'static str, String)> {
-        load.supply(read)
-    }
-
     fn supply_shared(load: &mut Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
         load.supply_shared(files)
     }

@@ -12,7 +12,7 @@ use crate::variants;
 
 variants! {
     /// A duration, or a distribution of durations.
-    pub enum DistributionSpec by "distribution" alias "law" or Duration as DistributionSpec::constant {
+    pub enum DistributionSpec by "distribution" or Duration as DistributionSpec::constant {
         /// Always the same.
         Constant {
             /// The duration.

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::node::{Entry, Node, Span, Table};
+use super::node::{Node, Span, Table};
 use super::problem::{Problem, Problems};
 use super::shape::Shape;
 use super::{Limits, Setting};
@@ -14,8 +14,6 @@ pub struct Keys<'a> {
     table: &'a Table,
     problems: &'a mut Problems,
     known: Vec<&'static str>,
-    /// The older names of keys, each with the present name.
-    aliases: Vec<(&'static str, &'static str)>,
     /// False if the valid keys are not known, because the tag that decides them is wrong.
     strict: bool,
 }
@@ -24,14 +22,7 @@ impl<'a> Keys<'a> {
     /// Begins to read a table. If the node is not a table, adds a problem and returns `None`.
     pub fn of(node: &'a Node, shape: &Shape, problems: &'a mut Problems) -> Option<Self> {
         match node.table() {
-            Some(table) => Some(Self {
-                span: node.span,
-                table,
-                problems,
-                known: Vec::new(),
-                aliases: Vec::new(),
-                strict: true,
-            }),
+            Some(table) => Some(Self { span: node.span, table, problems, known: Vec::new(), strict: true }),
             None => {
                 problems.push(Problem::wrong_type(node, shape));
                 None
@@ -50,28 +41,10 @@ impl<'a> Keys<'a> {
         self.problems
     }
 
-    /// Accepts `old` as another name of the key `name`. Call this before reading the key.
-    pub fn alias(&mut self, name: &'static str, old: &'static str) {
-        self.aliases.push((old, name));
-    }
-
-    /// Returns the value of a key without reading it, and marks the key as valid. Older names of the key
-    /// count, too.
+    /// Returns the value of a key without reading it, and marks the key as valid.
     pub fn node(&mut self, name: &'static str) -> Option<&'a Node> {
         self.known.push(name);
-        let written = self.written(name);
-        if let [first, second, ..] = written[..] {
-            let message = format!("`{}` and `{}` are two names of the same key", first.key, second.key);
-            let problem = Problem::new(second.span, message).expected(format!("only `{name}`"));
-            self.problems.push(problem);
-        }
-        written.first().map(|entry| &entry.node)
-    }
-
-    /// The entries that set the key `name`, under any of its names. More than one is a mistake of the user.
-    fn written(&self, name: &str) -> Vec<&'a Entry> {
-        let is_meant = |key: &str| key == name || self.aliases.contains(&(key, name));
-        self.table.entries().iter().filter(|entry| is_meant(&entry.key)).collect()
+        self.table.find(name)
     }
 
     /// Reads the value of a key. If the key is missing, returns `default`, or adds a problem if there is
@@ -172,7 +145,7 @@ impl<'a> Keys<'a> {
     /// Adds the problem that the value of the key `name` does not fit the other values. `message` continues
     /// the name, as in "`name` must be odd".
     pub fn inconsistent(&mut self, name: &str, message: &str) {
-        let span = self.written(name).first().map_or(self.span, |entry| entry.node.span);
+        let span = self.table.find(name).map_or(self.span, |node| node.span);
         self.problems.push(Problem::new(span, format!("`{name}` {message}")));
     }
 
@@ -185,9 +158,7 @@ impl<'a> Keys<'a> {
             if self.problems.is_full() {
                 break;
             }
-            let key = entry.key.as_str();
-            let is_alias = |(old, name): &(&str, &str)| *old == key && self.known.contains(name);
-            if !self.known.contains(&key) && !self.aliases.iter().any(is_alias) {
+            if !self.known.contains(&entry.key.as_str()) {
                 let valid = self.known.iter().copied();
                 self.problems.push(Problem::unknown(entry.span, "key", &entry.key, valid));
             }

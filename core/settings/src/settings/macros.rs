@@ -7,9 +7,6 @@
 //! - `, flat`, in place of a range, puts the keys of a nested struct into the same table.
 //!
 //! Doc comments become the descriptions in the JSON Schema and in listings.
-//!
-//! `name alias "old": Type` also accepts an older name of the key, and `enum Name by "tag" alias "old"` an
-//! older name of the tag. Messages, listings and written files have only the new name.
 
 /// The functions that the expanded macros call. There is a call for each of some thousand keys, so none is inlined.
 #[doc(hidden)]
@@ -76,7 +73,7 @@ pub mod support {
         default: Option<Value>,
     ) {
         let (about, default) = (about(doc), default.map(|value| value.to_string()));
-        fields.plain.push(Field { name: name.into(), aliases: Vec::new(), about, shape, required, default });
+        fields.plain.push(Field { name: name.into(), about, shape, required, default });
     }
 }
 
@@ -85,8 +82,7 @@ pub mod support {
 ///
 /// Each field ends with a semicolon: `name: Type = default, in low..=high;`. The default and the range are
 /// optional. With `, flat` in place of a range, the keys of a nested struct are in the same table.
-/// `name alias "old": Type` also accepts an older name of the key. The doc comments are the descriptions that
-/// users see.
+/// The doc comments are the descriptions that users see.
 ///
 /// - `struct Name or Short as path` also accepts a value of the type `Short`, which the function `path` turns
 ///   into the struct.
@@ -102,12 +98,10 @@ macro_rules! settings {
         $vis:vis struct $name:ident $(or $short:ty as $from:path)? {
             $(
                 $(#[$fattr:ident $($frest:tt)*])*
-                $fvis:vis $field:ident $(alias $old:literal)* : $type:ty $(= $default:expr)? $(, $how:ident $($range:expr)?)? ;
+                $fvis:vis $field:ident : $type:ty $(= $default:expr)? $(, $how:ident $($range:expr)?)? ;
             )*
         }
         $(verify = $verify:path;)?
-        // Keys that a released struct cannot take as fields. Their type `join`s them into its fields, and `split`s them off.
-        $(later_keys = $later:ty;)?
     ) => {
         $(#[$attr $($attr_rest)*])*
         #[derive(Clone, Debug, PartialEq)]
@@ -124,18 +118,13 @@ macro_rules! settings {
                     $crate::__describe!(
                         fields, $field: $type, [$($default)?], [$($how $($range)?)?], [$([$fattr $($frest)*])*]
                     );
-                    $( fields.alias($crate::settings::support::plain(stringify!($field)), $old); )*
                 )*
-                $( $crate::__describe!(fields, later: $later, [], [flat], []); )?
                 fields
             }
             fn take(keys: &mut $crate::settings::Keys<'_>) -> ::core::option::Option<Self> {
-                $( $( keys.alias($crate::settings::support::plain(stringify!($field)), $old); )* )*
                 $( let $field: ::core::option::Option<$type> =
                     $crate::__take!(keys, $field: $type, [$($default)?], [$($how $($range)?)?]); )*
-                $( let later = <$later as $crate::settings::Settings>::take(keys); )?
                 let value = Self { $( $field: $field?, )* };
-                $( let value = <$later>::join(later?, value); )?
                 $( if let ::core::result::Result::Err((key, message)) = $verify(&value) {
                     keys.inconsistent(key, &message);
                     return ::core::option::Option::None;
@@ -143,13 +132,7 @@ macro_rules! settings {
                 ::core::option::Option::Some(value)
             }
             fn put(&self, table: &mut $crate::settings::Table) {
-                let _whole = self;
-                $(
-                    let (later, rest) = <$later>::split(self);
-                    $crate::settings::Settings::put(&later, table);
-                    let _whole = &rest;
-                )?
-                $( $crate::__put!(table, $field, &_whole.$field, [$($how $($range)?)?]); )*
+                $( $crate::__put!(table, $field, &self.$field, [$($how $($range)?)?]); )*
             }
             #[inline]
             fn read_files_of_keys(
@@ -210,13 +193,13 @@ macro_rules! __wrong_field {
 macro_rules! variants {
     (
         $(#[$attr:ident $($attr_rest:tt)*])*
-        $vis:vis enum $name:ident by $tag:literal $(alias $old_tag:literal)* $(or $short:ty as $from:path)? {
+        $vis:vis enum $name:ident by $tag:literal $(or $short:ty as $from:path)? {
             $(
                 $(#[$vattr:ident $($vrest:tt)*])*
                 $variant:ident $(= $text:literal)? {
                     $(
                         $(#[$fattr:ident $($frest:tt)*])*
-                        $field:ident $(alias $old:literal)* : $type:ty
+                        $field:ident : $type:ty
                             $(= $default:expr)? $(, $how:ident $($range:expr)?)? ;
                     )*
                 } $(,)?
@@ -253,7 +236,6 @@ macro_rules! variants {
                         $crate::__describe!(
                             fields, $field: $type, [$($default)?], [$($how $($range)?)?], [$([$fattr $($frest)*])*]
                         );
-                        $( fields.alias($crate::settings::support::plain(stringify!($field)), $old); )*
                     )*
                     $crate::settings::Variant {
                         name: $crate::__name!($variant $($text)?).into(),
@@ -261,17 +243,14 @@ macro_rules! variants {
                         fields,
                     }
                 } ),*];
-                let aliases = ::std::vec![$( $old_tag.into() ),*];
-                let tagged = $crate::settings::Tagged { tag: $tag.into(), aliases, variants };
+                let tagged = $crate::settings::Tagged { tag: $tag.into(), variants };
                 $crate::settings::Fields { plain: ::std::vec::Vec::new(), tagged: ::std::vec![tagged] }
             }
             fn take(keys: &mut $crate::settings::Keys<'_>) -> ::core::option::Option<Self> {
                 const NAMES: &[&str] = &[$( $crate::__name!($variant $($text)?) ),*];
-                $( keys.alias($tag, $old_tag); )*
                 let chosen = NAMES[keys.tag($tag, NAMES)?];
                 let value = 'chosen: {
                     $( if chosen == $crate::__name!($variant $($text)?) {
-                        $( $( keys.alias($crate::settings::support::plain(stringify!($field)), $old); )* )*
                         $( let $field: ::core::option::Option<$type> =
                             $crate::__take!(keys, $field: $type, [$($default)?], [$($how $($range)?)?]); )*
                         break 'chosen Self::$variant { $( $field: $field?, )* };

@@ -76,7 +76,6 @@
 //! }
 //! ```
 
-mod aliases;
 mod keys;
 mod macros;
 mod names;
@@ -93,7 +92,6 @@ use std::ops::RangeInclusive;
 
 use crate::distribution::Files;
 
-pub use aliases::Aliases;
 pub use keys::Keys;
 pub use node::{Entry, Node, Span, Spanned, Table, Value};
 pub use problem::{PROBLEMS_MAX, Problem, Problems, nearest};
@@ -104,10 +102,6 @@ pub use stored::StoredValue;
 
 #[doc(hidden)]
 pub use macros::support;
-
-/// The older name of [`QuantityError`].
-#[deprecated = "use `QuantityError`"]
-pub type Misread = QuantityError;
 
 /// A type whose values users can write, such as `u32`, `Duration` or `Vec<String>`. The macros of this module
 /// implement it for your own types.

@@ -131,6 +131,11 @@ impl Table {
         self.entries.iter_mut().find(|entry| entry.key == key).map(|entry| &mut entry.node)
     }
 
+    /// All its values, to change them.
+    pub fn nodes_mut(&mut self) -> impl Iterator<Item = &mut Node> {
+        self.entries.iter_mut().map(|entry| &mut entry.node)
+    }
+
     /// Sets the value of `key`. A key that the table has already keeps its position, a new one comes last.
     pub fn insert(&mut self, key: &str, span: Span, node: Node) {
         match self.entries.iter_mut().find(|entry| entry.key == key) {

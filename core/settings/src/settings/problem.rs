@@ -52,7 +52,6 @@ impl Problem {
     /// 22 variants take minutes.
     #[inline(never)]
     fn unknown_among(span: Span, what: &str, found: &str, valid: &[&str]) -> Self {
-        // Other crates report keys through `unknown`, whose released signature has no other way to say so.
         let listed_max = if what == "key" { KEYS_LISTED_MAX } else { CHOICES_LISTED_MAX };
         Self {
             span,

@@ -103,8 +103,6 @@ pub struct Fields {
 pub struct Field {
     /// The name of the key.
     pub name: String,
-    /// Older names of the key, which are still accepted.
-    pub aliases: Vec<String>,
     /// The description, from the doc comment.
     pub about: String,
     /// The shape of valid values.
@@ -120,8 +118,6 @@ pub struct Field {
 pub struct Tagged {
     /// The name of the tag, such as `kind`.
     pub tag: String,
-    /// Older names of the tag, which are still accepted.
-    pub aliases: Vec<String>,
     /// The valid values of the tag.
     pub variants: Vec<Variant>,
 }
@@ -141,13 +137,6 @@ impl Fields {
     /// Returns the plain field of this name, to change its description.
     pub fn find_mut(&mut self, name: &str) -> Option<&mut Field> {
         self.plain.iter_mut().find(|field| field.name == name)
-    }
-
-    /// Accepts `old` as another name of the plain field `name`.
-    pub fn alias(&mut self, name: &str, old: &str) {
-        if let Some(field) = self.find_mut(name) {
-            field.aliases.push(old.into());
-        }
     }
 
     /// Adds the fields of other settings that share the table.

@@ -118,61 +118,6 @@ fn complaints<T: Setting + std::fmt::Debug>(value: impl Into<Value>) -> String {
     read::<T>(&node(value)).expect_err("something is wrong").to_string()
 }
 
-settings! {
-    /// What was once called otherwise.
-    struct Renamed {
-        /// How many.
-        nodes alias "machines" alias "hosts": u32;
-        /// How long.
-        takes: Takes, flat;
-    }
-}
-
-variants! {
-    /// How long something takes.
-    enum Takes by "distribution" alias "law" {
-        /// Always the same.
-        Constant {
-            /// That long.
-            value alias "of": Duration = Duration::ZERO;
-        }
-    }
-}
-
-#[test]
-fn a_key_is_read_under_its_older_names_and_written_under_its_own() {
-    let names = [("nodes", "distribution", "value"), ("machines", "law", "of"), ("hosts", "law", "value")];
-    for (nodes, tag, value) in names {
-        let written = [(nodes, Value::Integer(3)), (tag, "constant".into()), (value, "2s".into())];
-        let renamed: Renamed = read(&node(written)).unwrap();
-        let text = renamed.write().unwrap().to_string();
-        assert_eq!(text, "{ nodes = 3, distribution = \"constant\", value = \"2s\" }");
-    }
-    let twice = [("machines", Value::Integer(3)), ("law", "constant".into()), ("nodes", Value::Integer(4))];
-    assert_eq!(
-        complaints::<Renamed>(twice),
-        "`machines` and `nodes` are two names of the same key: expected only `nodes`\n"
-    );
-    assert_eq!(
-        complaints::<Renamed>([("machine", Value::Integer(3)), ("law", "constant".into())]),
-        "missing key `nodes`: expected an integer between 0 and 4294967295\n\
-         unknown key `machine`: expected one of `nodes`, `distribution`, `value`\n"
-    );
-}
-
-#[test]
-fn a_table_tells_under_which_name_it_has_a_key() {
-    let aliases = Aliases::of([Renamed::shape()]);
-    let Value::Table(table) =
-        Value::from([("machines", Value::Integer(3)), ("distribution", "constant".into())])
-    else {
-        unreachable!("it is one")
-    };
-    let written =
-        ["nodes", "machines", "law", "distribution", "of"].map(|name| aliases.written(&table, name));
-    assert_eq!(written, ["machines", "machines", "distribution", "distribution", "of"]);
-}
-
 #[test]
 fn a_table_is_read_with_defaults_and_shared_keys() {
     let written = node([

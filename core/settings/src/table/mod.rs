@@ -6,18 +6,27 @@
 //! that names the key of [`Columns`] that settles it. `margins` removes the rows that hold no data.
 
 mod aligned;
-pub(crate) mod columns;
-pub(crate) mod date;
+#[doc(hidden)]
+pub mod columns;
+#[doc(hidden)]
+pub mod date;
 mod doubt;
 mod formula_guard;
-pub(crate) mod margins;
-pub(crate) mod notes;
-pub(crate) mod number;
-pub(crate) mod numeric_dates;
-pub(crate) mod separator;
-pub(crate) mod summary;
+#[doc(hidden)]
+pub mod margins;
+#[doc(hidden)]
+pub mod notes;
+#[doc(hidden)]
+pub mod number;
+#[doc(hidden)]
+pub mod numeric_dates;
+#[doc(hidden)]
+pub mod separator;
+#[doc(hidden)]
+pub mod summary;
 mod time;
-pub(crate) mod unit;
+#[doc(hidden)]
+pub mod unit;
 
 use seedbed_sort::ordered::OrderedSet;
 use thiserror::Error;

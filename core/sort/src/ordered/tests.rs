@@ -58,7 +58,7 @@ proptest! {
             prop_assert_eq!(map.last_key_value(), model.last_key_value());
         }
         prop_assert!(map.iter().eq(&model) && map.iter().rev().eq(model.iter().rev()));
-        prop_assert_eq!(postcard::to_allocvec(&map).unwrap(), postcard::to_allocvec(&model).unwrap());
+        prop_assert_eq!(postcard::to_vec(&map).unwrap(), postcard::to_vec(&model).unwrap());
         prop_assert!(map.into_iter().eq(model));
     }
 }
@@ -66,11 +66,11 @@ proptest! {
 #[test]
 fn they_read_back_what_the_standard_library_has_written() {
     let model: BTreeMap<u64, String> = (0..1000).map(|key| (key * 7919 % 1000, key.to_string())).collect();
-    let map: OrderedMap<u64, String> = postcard::from_bytes(&postcard::to_allocvec(&model).unwrap()).unwrap();
+    let map: OrderedMap<u64, String> = postcard::from_bytes(&postcard::to_vec(&model).unwrap()).unwrap();
     assert!(map.iter().eq(&model));
     assert_eq!(serde_json::to_string(&map).unwrap(), serde_json::to_string(&model).unwrap());
     let keys: std::collections::BTreeSet<u64> = model.into_keys().collect();
-    let set: OrderedSet<u64> = postcard::from_bytes(&postcard::to_allocvec(&keys).unwrap()).unwrap();
+    let set: OrderedSet<u64> = postcard::from_bytes(&postcard::to_vec(&keys).unwrap()).unwrap();
     assert!(set.iter().eq(&keys));
     assert_eq!(format!("{set:?}"), format!("{keys:?}"));
 }

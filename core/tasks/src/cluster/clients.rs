@@ -12,13 +12,12 @@ use serde::Serialize;
 
 use super::hub_node::HubNode;
 use super::machine::{Change, ReplicatedHub};
-use super::messages::{Command, Query, Refusal, Reply};
+use super::messages::{Command, Message, Query, Refusal, Reply};
 use super::shipping::{Forwarded, claim_origin};
-use super::signal::Signal;
 use super::upgrade::JOBS_ALWAYS_SAVED;
 use super::{Cx, questions};
 use crate::call::MODULE_BYTES_MAX;
-use crate::hub::state::jobs::KEEP_JOB_MARKER;
+use crate::hub::encoding::KEEPS_JOB;
 use crate::hub::{Event, Hub, TaskId, TaskStage};
 
 /// The maximum number of clients that wait for tasks to end.
@@ -64,7 +63,7 @@ impl Clients {
 impl HubNode {
     fn reply(&mut self, id: CommandId, reply: Reply, cx: &mut Cx<'_>) {
         match self.clients.forwarded.take(id) {
-            Some((worker, id)) => cx.send_now(worker, Signal::ForwardReply { id, reply }.into_message()),
+            Some((worker, id)) => cx.send_now(worker, Message::ForwardReply { id, reply }),
             None => cx.reply_now(id, reply),
         }
     }
@@ -80,17 +79,20 @@ impl HubNode {
             return self.reply(id, Reply::Refused(refusal), cx);
         }
         let is_early = cx.version >= JOBS_ALWAYS_SAVED && !self.hub().rules().sends_ahead();
-        let mark = if is_early { KEEP_JOB_MARKER } else { NOBODY };
+        let mark = if is_early { KEEPS_JOB } else { NOBODY };
         match command {
             Command::Submit { user, tasks, edges, wait } => {
                 self.submit(id, Event::Submit { command: mark, user, tasks, edges }, wait, cx);
             }
-            Command::SubmitProfiled { user, tasks, edges, profiles, wait } => {
-                let event = Event::SubmitProfiled { command: mark, user, tasks, edges, profiles };
+            Command::SubmitProfiled { user, tasks, edges, profiles, inputs, wait } => {
+                let event = Event::SubmitProfiled { command: mark, user, tasks, edges, profiles, inputs };
                 self.submit(id, event, wait, cx);
             }
             Command::SubmitOnce { user, key, tasks, edges } => {
                 self.submit(id, Event::SubmitOnce { command: mark, user, key, tasks, edges }, false, cx);
+            }
+            Command::Rerun { user, rerun } => {
+                self.submit(id, Event::Rerun { command: mark, user, rerun }, false, cx)
             }
             Command::Cancel { user, task } => {
                 self.submit(id, Event::Cancel { command: NOBODY, user, task }, false, cx);
@@ -114,6 +116,9 @@ impl HubNode {
             }
             Command::Store { .. } => self.reply(id, Reply::Refused(Refusal::Module), cx),
             Command::Log(command) => self.operate(id, command, cx),
+            Command::Drain => {
+                self.reply(id, Reply::Refused(Refusal::Submission("a node drains only itself".into())), cx)
+            }
         }
     }
 

@@ -1,4 +1,4 @@
-//! Workers that fail every task on purpose, to test the hub. The parameters of a worker are frozen, so a tag marks one.
+//! Workers that fail every task on purpose, to test the hub. A scenario marks one with a tag.
 
 use super::messages::JobOutcome;
 use crate::hub::Capacity;

@@ -11,7 +11,6 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Blob, CommandId, Context, Duration, Input, InputOf, NodeId, Time};
-use seedbed_core_log::__private::{compare_checkpoints_only_if, has_unapplied_entries, last_answered_index};
 use seedbed_core_log::{self as replication, Embedded, Stepped};
 use serde::{Serialize, Serializer};
 
@@ -28,7 +27,9 @@ use super::upgrade::{JOBS_ALWAYS_SAVED, SPARES_LATER_COPIES};
 use super::worker::Worker;
 use super::{Cluster, Cx, store};
 use crate::call::{Call, Service};
-use crate::hub::{self, Capacity, CopyId, Event, Hub, NO_LEASE, Output, TaskId, TaskStage, Watch};
+use crate::hub::{
+    self, Capacity, CopyId, EarlierLives, Event, Hub, NO_LEASE, Output, TaskId, TaskStage, Watch,
+};
 use crate::program::Failure;
 use crate::trust::{Comparator, Identity, TaskAnswer, Validation};
 
@@ -126,17 +127,11 @@ pub(crate) const fn node(who: Identity) -> NodeId {
     NodeId(who.0 as u32)
 }
 
-/// The latest entry that a reply of this hub has reflected.
-#[must_use]
-pub const fn last_answered(hub_node: &HubNode) -> u64 {
-    last_answered_index(&hub_node.log)
-}
-
 /// The number of assignments that go into the next message.
 fn together(assignments: &[AssignedCopy]) -> usize {
     let mut bytes = 0;
     let fits = |assignment: &&AssignedCopy| {
-        bytes += assignment.call.argument.len();
+        bytes += assignment.argument_length();
         bytes <= ARGUMENTS_MAX
     };
     assignments.iter().take(ASSIGNMENTS_MAX).take_while(fits).count().max(1)
@@ -189,6 +184,12 @@ impl HubNode {
     #[must_use]
     pub const fn log(&self) -> &HubLog {
         self.log.group()
+    }
+
+    /// The latest entry that a reply of this hub has reflected.
+    #[must_use]
+    pub const fn last_answered(&self) -> u64 {
+        self.log.last_answered_index()
     }
 
     /// Why the hub takes no commands.
@@ -264,7 +265,7 @@ impl HubNode {
             return;
         }
         if cx.program_version >= JOBS_ALWAYS_SAVED {
-            compare_checkpoints_only_if(&mut self.log, |machine| {
+            self.log.compare_checkpoints_only_if(|machine| {
                 !machine.hub().rules().replicas_may_hold_different_jobs()
             });
         } else {
@@ -422,7 +423,8 @@ impl HubNode {
         {
             let is_revoked = |who: &Identity| !members.contains(&node(*who));
             let registered = self.hub().workers().map(|(who, _)| who).filter(is_revoked);
-            let absent = self.hub().absent_workers().filter(is_revoked).map(Event::worker_revoked);
+            let absent =
+                self.hub().absent_workers().filter(is_revoked).map(|worker| Event::LeftForGood { worker });
             let events: Vec<Event> =
                 registered.map(|worker| Event::WorkerLeft { worker }).chain(absent).collect();
             if !events.is_empty() {
@@ -480,8 +482,8 @@ impl HubNode {
             {
                 cx.send_now(from, Message::Refused { worker, is_barred: false });
             }
-            Message::Join { worker, begun, capacity } if is_own(worker) => {
-                self.join(worker, begun, capacity, cx)
+            Message::Join { worker, begun, capacity, earlier } if is_own(worker) => {
+                self.join(worker, begun, capacity, earlier, cx)
             }
             Message::Leave { worker } if is_own(worker) => {
                 self.change(vec![Event::WorkerLeft { worker }], cx);
@@ -492,13 +494,20 @@ impl HubNode {
         }
     }
 
-    fn join(&mut self, worker: Identity, begun: u64, capacity: Capacity, cx: &mut Cx<'_>) {
+    fn join(
+        &mut self,
+        worker: Identity,
+        begun: u64,
+        capacity: Capacity,
+        earlier: EarlierLives,
+        cx: &mut Cx<'_>,
+    ) {
         let registered = self.log.machine().begun(worker);
         let is_registered = registered == Some(begun);
         let offers_programs = self.hub().rules().tracks_orphaned_runs() && capacity.offers_programs();
         let has_other_life = registered.is_some() || self.restarts.has_admitted_other(worker, begun);
         // The entries before this request may yet give a program to that life.
-        let may_get_programs = offers_programs && has_other_life && has_unapplied_entries(&self.log);
+        let may_get_programs = offers_programs && has_other_life && self.log.has_unapplied_entries();
         let ends_programs = !is_registered
             && self.hub().lost_incarnation(worker) != Some(begun)
             && (may_get_programs || self.hub().has_native_runs(worker));
@@ -512,7 +521,7 @@ impl HubNode {
             if offers_programs {
                 self.restarts.admit(worker, begun);
             }
-            self.write(Change::Join { worker, begun, capacity }, cx);
+            self.write(Change::Join { worker, begun, capacity, earlier }, cx);
         }
     }
 
@@ -629,7 +638,8 @@ impl HubNode {
     fn is_verbatim(&self, copy: CopyId, call: &Call, answer: &[u8]) -> bool {
         // The built-in services never answer with nothing, and always in a form that their user can foresee. An empty answer to
         // them is that of a lazy saboteur.
-        if call.service != Service::Wasm || answer.len() > crate::trust::ANSWER_BYTES_MAX {
+        let is_built_in = matches!(call, Call::Service(call) if call.service != Service::Wasm);
+        if is_built_in || answer.len() > crate::trust::ANSWER_BYTES_MAX {
             return false;
         }
         // A spot-check and its reference run must be read alike, so their task has no say.
@@ -761,7 +771,7 @@ impl HubNode {
                 self.assignments_in_flight.begin(
                     node(worker),
                     assigned.copy,
-                    assigned.call.argument.len(),
+                    assigned.argument_length(),
                     cx.now,
                 )
             });

@@ -110,7 +110,10 @@ impl HubNode {
 
     fn is_for_worker(&self, input: &InputOf<Cluster>) -> bool {
         match input {
-            Input::Timer { timer } => matches!(timer, Timer::Heartbeat | Timer::Fetched(_)),
+            Input::Timer { timer } => matches!(
+                timer,
+                Timer::Heartbeat | Timer::Fetched(_) | Timer::Report | Timer::LookAhead | Timer::CheckHolders
+            ),
             // The worker of a hub gets its modules from that hub, which asks the others.
             Input::Message { from, message: Message::Module { .. }, .. } => {
                 *from == self.me || !self.is_hub()

@@ -3,8 +3,8 @@
 //! Each heartbeat repeats what is unconfirmed. On a narrow link, long repeats would pile up behind their originals. So
 //! they wait until the original should have arrived at the minimum rate, or until its connection has ended.
 
-use seedbed_contract::__private::time_at_min_rate;
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::progress::time_at_min_rate;
 use seedbed_contract::{Duration, NodeId, Time};
 use serde::Serialize;
 

@@ -10,9 +10,10 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::messages::{Query, Refusal, Reply};
 use super::questions;
-use super::shutdown::AFTER_SHUTDOWN;
-use crate::hub::data::reports::{DISK_TAG, DataReport};
-use crate::hub::{self, Capacity, CopyId, Event, Hub, HubLoader, Output, Rules, STEP_BUDGET, SlicedEvent};
+use crate::hub::{
+    self, Capacity, CopyId, DataReport, EarlierLives, Event, Hub, HubLoader, Output, Rules, STEP_BUDGET,
+    SlicedEvent,
+};
 use crate::trust::Identity;
 
 /// A hub and its log.
@@ -28,6 +29,7 @@ pub(super) const fn first_copy_at(wall: Time) -> CopyId {
 
 /// A change of the hub, as it is in the log.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(remote = "Self")]
 pub enum Change {
     /// Events, in this order.
     Events(Vec<Event>),
@@ -39,6 +41,9 @@ pub enum Change {
         begun: u64,
         /// The capacity of the worker.
         capacity: Capacity,
+        /// What has happened before this life.
+        #[serde(skip)]
+        earlier: EarlierLives,
     },
 }
 
@@ -132,7 +137,7 @@ impl ReplicatedHub {
         }
         if is_done {
             progress.event = SlicedEvent::default();
-            if let Some((worker, _)) = event.as_shutdown() {
+            if let Event::Shutdown { worker, .. } = *event {
                 self.hub.set_lost_incarnation(worker, None);
             }
         }
@@ -152,10 +157,11 @@ impl ReplicatedHub {
             let when = (moment.now, moment.draw.wrapping_add(progress.done as u64));
             let refusal =
                 (!progress.event.has_begun()).then(|| questions::refusal(&self.hub, event)).flatten();
-            let is_of_other_life = |(worker, begun)| self.life(worker) != Some(begun);
+            let is_of_other_life =
+                matches!(*event, Event::Shutdown { worker, begun } if self.life(worker) != Some(begun));
             if let Some(refusal) = refusal {
                 progress.reply = Some(Reply::Refused(refusal));
-            } else if !progress.event.has_begun() && event.as_shutdown().is_some_and(is_of_other_life) {
+            } else if !progress.event.has_begun() && is_of_other_life {
                 // The report is repeated or late, and must not end the next life.
             } else if budget == 0 || !self.decide(when, event, outputs, (progress, &mut budget)) {
                 return false;
@@ -238,33 +244,30 @@ impl Machine for ReplicatedHub {
         self.resume(|machine, progress| match &**change {
             Change::Events(events) => machine.take(moment, events, outputs, progress),
             Change::Join { worker, begun, .. } if machine.begun(*worker) == Some(*begun) => true,
-            Change::Join { worker, begun, capacity } => {
-                let mut capacity = capacity.clone();
-                let follows_shutdown = capacity.tags.extract_if(.., |tag| tag == AFTER_SHUTDOWN).count() > 0;
+            Change::Join { worker, begun, capacity, earlier } => {
                 let last_life = machine.life(*worker).filter(|life| life != begun);
-                if let Some(life) =
-                    last_life.filter(|_| follows_shutdown && machine.hub.rules().counts_shutdowns())
-                {
-                    machine.decide_all(moment, &Event::shutdown(*worker, life), outputs, progress);
-                    // That would tell the new life that it is not registered.
-                    outputs.retain(|output| *output != Output::Unwelcome { worker: *worker });
-                }
-                let disk = capacity.tags.extract_if(.., |tag| tag.starts_with(DISK_TAG)).last();
-                if let Some(count) = disk.and_then(|tag| tag[DISK_TAG.len()..].parse().ok())
-                    && machine.hub.rules().tracks_data()
+                if let Some(life) = last_life
+                    && earlier.has_shut_down
+                    && machine.hub.rules().counts_shutdowns()
                 {
                     machine.decide_all(
                         moment,
-                        &DataReport::ReplacedDisks(count).into_event(*worker),
+                        &Event::Shutdown { worker: *worker, begun: life },
                         outputs,
                         progress,
                     );
+                    // That would tell the new life that it is not registered.
+                    outputs.retain(|output| *output != Output::Unwelcome { worker: *worker });
+                }
+                if earlier.replaced_disks > 0 && machine.hub.rules().tracks_data() {
+                    let report = DataReport::ReplacedDisks(earlier.replaced_disks.into());
+                    machine.decide_all(moment, &Event::Data { worker: *worker, report }, outputs, progress);
                 }
                 progress.event.is_return = machine.hub.lost_incarnation(*worker) == Some(*begun);
                 // In one step, because the node welcomes the worker with its number.
                 machine.decide_all(
                     moment,
-                    &Event::Registered { worker: *worker, capacity },
+                    &Event::Registered { worker: *worker, capacity: capacity.clone() },
                     outputs,
                     progress,
                 );

@@ -3,25 +3,30 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use seedbed_contract::__private::Stream;
-use seedbed_contract::{Blob, NodeId, settings};
-use seedbed_contract::{BlobId, Duration, Lane, Time, Wire};
+use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::stream::Stream;
+use seedbed_contract::{Blob, BlobId, CommandId, Duration, Lane, NodeId, Time, Wire, settings};
 use seedbed_core_log as replication;
+use seedbed_core_log::{SIGNAL_KIND, signal_kind};
 use serde::{Deserialize, Serialize};
 
 use super::in_flight::SHORT_MAX;
 use super::machine::Change;
-use super::signal::Signal;
+use super::parameters::USUAL_RATE;
+use super::shipping::cargo::{Cargo, Progress, Shipment, Terms};
 use crate::call::{Call, MODULE_BYTES_MAX};
 use crate::dag::Edge;
+use crate::hub::data::sources::{DataId, MissingData};
 use crate::hub::{
-    Capacity, CopyId, Entry, Profile, Spec, TaskFailure, TaskHistory, TaskId, TaskStage, UserId,
+    Capacity, CopyId, DataReport, EarlierLives, Entry, Inputs, Profile, Rerun, Spec, TaskFailure,
+    TaskHistory, TaskId, TaskStage, UserId,
 };
 use crate::program::Failure;
 use crate::trust::{Fixed, Identity, Judgement, Reason};
 
 /// A message between the hub and a worker.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(remote = "Self")]
 pub enum Message {
     /// To the hub: a worker registers. It keeps the copies that it got since it started.
     Join {
@@ -32,6 +37,9 @@ pub enum Message {
         begun: u64,
         /// The capacity of the worker.
         capacity: Capacity,
+        /// What has happened before this life.
+        #[serde(skip)]
+        earlier: EarlierLives,
     },
     /// To the hub: a worker leaves.
     Leave {
@@ -111,6 +119,114 @@ pub enum Message {
         /// The content address of the module.
         module: BlobId,
     },
+    /// To a node that has data: it must send them.
+    Ship(Vec<Shipment>),
+    /// The data themselves.
+    Data(Cargo),
+    /// To a worker: the output of its copy has reached the node that has offloaded the task.
+    Returned {
+        /// The task.
+        task: TaskId,
+        /// The copy.
+        copy: CopyId,
+    },
+    /// To the hub: the copies of a worker that do not compute.
+    Progress(Progress),
+    /// To a worker: the source of some data is lost, so a copy has other needs.
+    Resupply {
+        /// The copy.
+        copy: CopyId,
+        /// What it needs now.
+        shortage: MissingData,
+    },
+    /// To the hub: a worker offloads the tasks of its own client.
+    Forward {
+        /// The worker's number for the command.
+        id: CommandId,
+        /// The submission.
+        command: Box<Command>,
+    },
+    /// To that worker: the hub's reply.
+    ForwardReply {
+        /// The worker's number for the command.
+        id: CommandId,
+        /// The reply.
+        reply: Reply,
+    },
+    /// To an origin that has the output of a copy: its receipt may be lost.
+    AskReceipt {
+        /// The task.
+        task: TaskId,
+        /// The copy.
+        copy: CopyId,
+    },
+    /// To the hub: a worker has ended its runs, and stops.
+    Shutdown {
+        /// The identity of the worker.
+        worker: Identity,
+        /// The random number that the worker drew when it started.
+        begun: u64,
+    },
+    /// To the hub: a worker has got some data.
+    Report {
+        /// The identity of the worker.
+        worker: Identity,
+        /// The random number that the worker drew when it started.
+        begun: u64,
+        /// What it has got.
+        reports: Vec<DataReport>,
+    },
+    /// To a worker: a node is lost, and may have been the source of its data.
+    AskProgress,
+    /// To a worker: several nodes have its data. It chooses one that it can reach.
+    Holders {
+        /// The data, each with their holders.
+        choices: Vec<(Cargo, Vec<NodeId>)>,
+        /// The random number that each holder drew when it started.
+        lives: OrderedMap<NodeId, Option<u64>>,
+    },
+    /// To a holder: a worker wants to know whether it can be reached.
+    Ping,
+    /// The holder's answer.
+    Pong,
+    /// To an origin: its client has all that it waits for once some outputs have returned.
+    Awaited {
+        /// The origin's number for the submission.
+        id: CommandId,
+        /// The first task of the submission.
+        first: TaskId,
+        /// The number of its tasks.
+        count: u32,
+        /// The tasks whose outputs return.
+        tasks: Vec<TaskId>,
+    },
+}
+
+/// Names the variants of [`Message`].
+macro_rules! kinds {
+    (others: $($other:ident),*; signals: $($signal:ident),*) => {
+        const KINDS: &[&str] = &[$(stringify!($other),)* $(stringify!($signal),)* SIGNAL_KIND];
+
+        const fn variant_name(&self) -> &'static str {
+            match self {
+                $(Self::$other { .. } => stringify!($other),)*
+                $(Self::$signal { .. } => stringify!($signal),)*
+            }
+        }
+
+        /// Whether this is about waiting copies, data or a shutdown. The node handles those, whether it is a hub, a worker or both.
+        pub(super) const fn is_signal(&self) -> bool {
+            matches!(self, $(Self::$signal { .. })|*)
+        }
+    };
+}
+
+impl Message {
+    kinds! {
+        others: Join, Leave, Heartbeat, Results, Want, Welcome, Unknown, Refused, Assign, Revoke, Taken, Module, Log, Leads, Keep, Kept;
+        signals: Ship, Data, Returned, Progress, Resupply, Forward, ForwardReply, AskReceipt, Shutdown, Report, AskProgress, Holders,
+            Ping, Pong, Awaited
+    }
 }
 
 impl Wire for Message {
@@ -119,7 +235,7 @@ impl Wire for Message {
         match self {
             Self::Module { .. } | Self::Keep { .. } => Lane::Bulk,
             Self::Assign { assignments, .. }
-                if assignments.iter().any(|copy| copy.call.argument.len() > SHORT_MAX) =>
+                if assignments.iter().any(|copy| copy.argument_length() > SHORT_MAX) =>
             {
                 Lane::Bulk
             }
@@ -129,27 +245,53 @@ impl Wire for Message {
                 Lane::Bulk
             }
             Self::Log(message) => message.lane(),
+            _ if self.is_signal() && self.bare_length() > SHORT_MAX => Lane::Bulk,
             _ => Lane::Control,
         }
     }
 
-    fn true_kinds() -> &'static [&'static str] {
-        const ALL: [&str; 1 + Signal::KINDS.len()] = {
-            let mut all = [replication::__private::SIGNAL_KIND; _];
-            all.split_at_mut(1).1.copy_from_slice(&Signal::KINDS);
-            all
-        };
-        &ALL
+    fn kinds() -> Vec<&'static str> {
+        Self::KINDS.to_vec()
     }
 
     #[inline]
-    fn true_kind(&self, from: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
-        if let Self::Log(message) = self { message.true_kind(from, blob) } else { Signal::kind_of(self) }
+    fn kind(&self, _: NodeId, blob: Option<&Blob>) -> Option<&'static str> {
+        let of_signal = if let Self::Log(_) = self { signal_kind(blob) } else { None };
+        Some(of_signal.unwrap_or_else(|| self.variant_name()))
     }
 
+    /// Data are a stream, and so are the messages that nobody repeats.
     #[inline]
     fn stream(&self) -> Option<Stream> {
-        Signal::stream_of(self)
+        let itself = |key, is_reserved| {
+            Some(Stream { key, bytes: self.bare_length() as u64, rate: USUAL_RATE, is_reserved })
+        };
+        // Such a message is not lost, and does not wait behind data.
+        let urgent = |key| itself(key, true);
+        match *self {
+            Self::Data(Cargo { piece, rate, is_reserved }) => {
+                let key = match piece.id {
+                    DataId::Input(task) => [0, task.0, 0],
+                    DataId::Edge { to, from } => [1, to.0, from.0],
+                    DataId::Check(copy) => [2, copy.0, 0],
+                    DataId::Output { copy, .. } => [3, copy.0, 0],
+                    DataId::File { job, file } => [8, job.0, file.into()],
+                };
+                Some(Stream { key, bytes: piece.bytes, rate, is_reserved })
+            }
+            Self::Returned { copy, .. } => urgent([4, copy.0, 0]),
+            Self::Forward { id, .. } => itself([5, id.0, 0], false),
+            Self::ForwardReply { id, .. } => itself([6, id.0, 0], false),
+            Self::AskReceipt { copy, .. } => urgent([7, copy.0, 0]),
+            Self::Ping => urgent([9, 0, 0]),
+            Self::Pong => urgent([10, 0, 0]),
+            Self::Awaited { id, .. } => urgent([11, id.0, 0]),
+            Self::Report { ref reports, .. } => {
+                let [kind, number, further] = reports.last().map_or([0; 3], |report| report.to_numbers());
+                urgent([12 + kind, number, further])
+            }
+            _ => None,
+        }
     }
 }
 
@@ -166,6 +308,7 @@ impl JobOutcome {
 
 /// A copy of a task, as the hub sends it to a worker.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(remote = "Self")]
 pub struct AssignedCopy {
     /// The number of the copy, which the result repeats.
     pub copy: CopyId,
@@ -179,6 +322,9 @@ pub struct AssignedCopy {
     pub cores: u32,
     /// The memory that the copy occupies.
     pub ram: settings::Bytes,
+    /// How the copy waits, and how its data travel. Without terms, the hub has kept room for it, and no data are simulated.
+    #[serde(skip)]
+    pub terms: Option<Box<Terms>>,
 }
 
 /// The result of a computation.
@@ -205,6 +351,7 @@ pub struct Job {
 
 /// A request of a client to the hub.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(remote = "Self")]
 pub enum Command {
     /// Submits tasks. The hub accepts all of them, or none.
     Submit {
@@ -275,12 +422,24 @@ pub enum Command {
         edges: Vec<Edge>,
         /// What the workflow or the log tells of each task.
         profiles: Vec<Profile>,
+        /// Where the inputs are, if they do not all come from the hub.
+        #[serde(skip)]
+        inputs: Option<Box<Inputs>>,
         /// If true, the hub answers only when the last task has ended.
         wait: bool,
     },
     /// An operator's command for the log of the hubs, such as a list of its members. The hub refuses changes of entries and of
     /// members.
     Log(replication::Command<Arc<Change>, Query>),
+    /// Runs failed or cancelled tasks again, as [`Hub::rerun`](crate::hub::Hub::rerun) has prepared it.
+    Rerun {
+        /// The user who owns the tasks.
+        user: UserId,
+        /// The tasks and their successors.
+        rerun: Rerun,
+    },
+    /// Makes the node that gets it end its runs, and take no more in this life. It replies `Cancelled` once it may stop.
+    Drain,
 }
 
 /// A question about the hub's state.
@@ -488,6 +647,7 @@ pub struct Summary {
 
 /// A record on the disk of a hub.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(remote = "Self")]
 pub enum Record {
     /// Earlier versions: entries of the only hub.
     Entries {
@@ -509,10 +669,13 @@ pub enum Record {
     Log(replication::Record<Arc<Change>>),
     /// The records of an earlier version are superfluous: the shared log has begun with what they said.
     Converted,
+    /// Never stored: tells a simulated node at its start how often its disk was replaced.
+    ReplacedDisks(u32),
 }
 
 /// The timers of hub and workers.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(remote = "Self")]
 pub enum Timer {
     /// A hub: a timer of the log.
     Log(replication::Timer),
@@ -524,8 +687,16 @@ pub enum Timer {
     Convert,
     /// A worker: send a heartbeat, or register.
     Heartbeat,
-    /// A worker: the estimated time for the data of a copy is over. The highest numbers stand for its other timers.
+    /// A worker: the estimated time for the data of a copy is over.
     Fetched(CopyId),
+    /// A worker: report the copies that do not compute.
+    Report,
+    /// A worker: ask for the data of the copies that will begin soon.
+    LookAhead,
+    /// A simulated node: leave in order.
+    Leave,
+    /// A worker: look for holders that have not answered.
+    CheckHolders,
 }
 
 /// How a worker ended a copy.

@@ -10,6 +10,8 @@
 //!         Heartbeat -->                 Assign, Revoke again, if they were lost
 //!         Results --> Taken             Assign, Revoke
 //!         Want --> Module
+//!         Progress --> Resupply
+//!         Shutdown --> Refused
 //! ```
 //!
 //! A majority of the hubs syncs an entry before anything follows from it, so they never forget what one of them has sent to
@@ -24,6 +26,7 @@
 
 mod clients;
 pub(crate) mod defect;
+mod encoding;
 pub(crate) mod hub_node;
 mod hubs;
 pub(crate) mod in_flight;
@@ -35,19 +38,16 @@ pub(crate) mod policies;
 mod questions;
 mod restarts;
 mod shipping;
-pub(crate) mod shutdown;
-pub(crate) mod signal;
+mod shutdown;
 mod store;
 mod upgrade;
 mod worker;
 
 use std::sync::Arc;
 
-use seedbed_contract::{Context, Embeds, Input, InputOf, Never, NodeId, Occasion, Protocol, Tag};
-use seedbed_core_log::{self as replication, Embedded, EmbedsLog, Group, MessageOf};
+use seedbed_contract::{Context, Input, InputOf, NodeId, Occasion, Protocol};
+use seedbed_core_log::{self as replication, Embedded, EmbedsLog, MessageOf};
 use serde::Serialize;
-
-use signal::Signal;
 
 pub use crate::experiment::byzantine::Byzantine;
 pub use crate::experiment::probe::ClusterProbe;
@@ -136,23 +136,15 @@ impl Protocol for Cluster {
         if let Input::Start { log } = &mut input {
             self.take_replaced_disks(log);
         }
-        if let Input::Message { from, message, blob } = &input
-            && let Some(signal) = Signal::of(message)
-        {
-            return self.on_signal(*from, signal, blob.as_ref(), cx);
-        }
-        if let Input::Command { id, command } = &input
-            && shutdown::is_drain(command)
-        {
-            return self.drain(Some(*id), cx);
-        }
-        if matches!(input, Input::Timer { timer: shutdown::LEAVE }) {
-            return self.drain(None, cx);
-        }
-        match self {
-            Self::Hub(hub_node) => hub_node.step_with_worker(input, cx),
-            Self::Worker(worker) => worker.step(input, cx),
-            Self::Byzantine(byzantine) => byzantine.step(input, cx),
+        match (input, self) {
+            (Input::Message { from, message, blob }, node) if message.is_signal() => {
+                node.on_signal(from, message, blob.as_ref(), cx)
+            }
+            (Input::Command { id, command: Command::Drain }, node) => node.drain(Some(id), cx),
+            (Input::Timer { timer: Timer::Leave }, node) => node.drain(None, cx),
+            (input, Self::Hub(hub_node)) => hub_node.step_with_worker(input, cx),
+            (input, Self::Worker(worker)) => worker.step(input, cx),
+            (input, Self::Byzantine(byzantine)) => byzantine.step(input, cx),
         }
     }
 
@@ -180,11 +172,11 @@ impl Protocol for Cluster {
     }
 
     fn record_of_replaced_disks(count: u32) -> Option<Record> {
-        Some(shipping::record_of_replaced_disks(count))
+        Some(Record::ReplacedDisks(count))
     }
 
     fn leave_timer() -> Option<Timer> {
-        Some(shutdown::LEAVE)
+        Some(Timer::Leave)
     }
 
     fn is_lazy(record: &Self::Record) -> bool {
@@ -226,30 +218,5 @@ impl EmbedsLog for Cluster {
 
     fn log_notice(notice: &Notice) -> Option<&replication::Notice> {
         if let Notice::Log(notice) = notice { Some(notice) } else { None }
-    }
-}
-
-/// For programs that call `Context::embed` with this protocol. The node itself uses [`EmbedsLog`].
-impl Embeds<Group<ReplicatedHub>> for Cluster {
-    type Slot = ();
-
-    fn message((): (), message: MessageOf<ReplicatedHub>) -> Message {
-        Self::wrap_message(message)
-    }
-
-    fn timer((): (), timer: replication::Timer) -> Timer {
-        Self::wrap_timer(timer)
-    }
-
-    fn record((): (), record: <Group<ReplicatedHub> as Protocol>::Record) -> Self::Record {
-        Self::wrap_record(record)
-    }
-
-    fn job((): (), job: Never) -> Self::Job {
-        match job {}
-    }
-
-    fn tag((): (), tag: Tag) -> Tag {
-        Tag(Self::LAST_TAG.0 + tag.0)
     }
 }

@@ -3,8 +3,8 @@
 //! Modules are too long for the log. A client learns the ID of its module once a majority of the hubs has it on disk. So every
 //! task that names it comes later, and no hub that leads afterwards lacks it without another one to ask.
 
-use seedbed_contract::__private::time_at_min_rate;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::progress::time_at_min_rate;
 use seedbed_contract::{Blob, BlobId, BlobInput, CommandId, Duration, NodeId, Time};
 
 use seedbed_core_log as replication;

@@ -232,9 +232,7 @@ impl Config {
     pub(crate) fn with_savings(&self) -> Option<Self> {
         let mut rules = Rules::clone(&self.rules);
         rules.topology.packs_finished_tasks = true;
-        let log = replication::__private::with_packed_entries(
-            &log_config(&self.parameters, self.nodes, &rules).ok()?,
-        );
+        let log = log_config(&self.parameters, self.nodes, &rules).ok()?.with_packed_entries();
         Some(Self { rules: Arc::new(rules), log: Arc::new(log), ..self.clone() })
     }
 
@@ -292,12 +290,6 @@ impl Config {
         self.saboteurs.of(node)
     }
 
-    /// Whether no worker is a saboteur.
-    #[must_use]
-    pub fn is_honest(&self) -> bool {
-        self.saboteurs.is_empty()
-    }
-
     /// The faults that this cluster tolerates.
     pub(crate) fn tolerated_faults(&self) -> Vec<FaultKind> {
         let replicas = self.parameters.replicas;
@@ -331,7 +323,7 @@ impl Config {
 
     /// Whether a node is a hub.
     #[must_use]
-    pub const fn is_hub(&self, node: NodeId) -> bool {
+    pub(crate) const fn is_hub(&self, node: NodeId) -> bool {
         node.0 < self.parameters.replicas
     }
 

@@ -5,31 +5,28 @@
 //!                 worker: Shutdown --> hub: Refused --> the node gets its reply, and stops
 //! ```
 //!
-//! If no hub hears that, the next life registers with the tag [`AFTER_SHUTDOWN`].
+//! If no hub hears that, the next life tells it when it registers.
 
 use seedbed_contract::{CommandId, NodeId};
-use seedbed_core_log as replication;
+use seedbed_sort::ColdSort;
 
 use super::hub_node::{HubNode, node};
-use super::messages::{Command, Message, Query, Reply, Timer};
-use super::{Cluster, Cx};
-use crate::hub::{CopyId, Event};
+use super::messages::{Message, Reply};
+use super::{Cluster, Cx, Parameters};
+use crate::hub::encoding::AFTER_SHUTDOWN_TAG;
+use crate::hub::{Event, WORKER_TAGS_MAX};
 use crate::trust::Identity;
 
-/// The tag of a worker whose last life has stopped in order. The hub removes it.
-pub const AFTER_SHUTDOWN: &str = "seedbed:after-shutdown";
-
-/// The timer with which a simulated node leaves in order. [`Timer`] is frozen, so this one has the number of no copy.
-pub(super) const LEAVE: Timer = Timer::Fetched(CopyId(u64::MAX - 2));
-
-/// Makes a node end its runs, and take no more in this life. [`Command`] is frozen, so this is one that all releases refuse.
-#[must_use]
-pub const fn drain_command() -> Command {
-    Command::Log(replication::Command::ReadLocal(Query::Workers))
-}
-
-pub(super) const fn is_drain(command: &Command) -> bool {
-    matches!(command, Command::Log(replication::Command::ReadLocal(Query::Workers)))
+impl Parameters {
+    /// Lets the node's worker tell the hub that its last life has stopped in order.
+    #[doc(hidden)]
+    pub fn note_orderly_stop(&mut self) {
+        for worker in self.worker.iter_mut().filter(|worker| worker.tags.len() < WORKER_TAGS_MAX) {
+            worker.tags.push(AFTER_SHUTDOWN_TAG.into());
+            worker.tags.cold_sort();
+            worker.tags.dedup();
+        }
+    }
 }
 
 impl Cluster {
@@ -51,7 +48,7 @@ impl HubNode {
             return;
         }
         if self.log.machine().life(worker) == Some(begun) {
-            self.change(vec![Event::shutdown(worker, begun)], cx);
+            self.change(vec![Event::Shutdown { worker, begun }], cx);
         } else {
             cx.send_now(from, Message::Refused { worker, is_barred: false });
         }

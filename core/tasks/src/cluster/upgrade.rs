@@ -72,6 +72,8 @@ impl HubNode {
                 Event::Dropped { worker, copies } => {
                     is_honest(*worker) && copies.iter().any(|copy| self.hub().is_wanted(*copy))
                 }
+                // No copy is lost, but recordings have the rules at this place.
+                Event::Delayed { copies } => copies.iter().any(|copy| self.hub().is_wanted(*copy)),
                 _ => false,
             }),
         }

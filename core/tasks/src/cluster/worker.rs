@@ -19,14 +19,10 @@ use super::messages::{AssignedCopy, How, Job, JobOutcome, Message, Notice, Refus
 use super::parameters::{Config, WorkerSpec};
 use super::shipping::claim_origin;
 use super::shipping::origin::Origin;
-use super::shutdown::AFTER_SHUTDOWN;
-use super::signal::Signal;
 use super::upgrade::{ANSWERED_COPIES_LEAVE, BUSY_WORKERS_RETURN, ONE_RUN_AT_A_TIME, ORDERLY_SHUTDOWN};
 use super::{Cluster, Cx, HUB};
-use crate::call::{Service, stand_in};
-use crate::hub::data::reports::DISK_TAG;
-use crate::hub::{Capacity, CopyId};
-use crate::program::{ProgramCall, awaits_end, end_of_run};
+use crate::call::{Call, stand_in};
+use crate::hub::{Capacity, CopyId, EarlierLives};
 use crate::trust::{Fixed, Identity};
 use drain::Drain;
 use line::Line;
@@ -42,12 +38,6 @@ const RESULTS_MAX: usize = 256;
 /// The maximum length of all answers in one message, in bytes, because frames between nodes are limited. A
 /// single longer answer gets a message of its own.
 const ANSWERS_MAX: usize = 64 << 10;
-/// [`Timer`] is frozen, so this one has the number of no copy. It is for the next report of delayed copies.
-const REPORT: Timer = Timer::Fetched(CopyId(u64::MAX));
-/// Likewise, for the next request for the data of the line.
-const LOOK_AHEAD: Timer = Timer::Fetched(CopyId(u64::MAX - 1));
-/// Likewise, for the next look at holders that have not answered.
-const CHECK_HOLDERS: Timer = Timer::Fetched(CopyId(u64::MAX - 3));
 
 /// The state of a worker.
 #[derive(Clone, Debug, Serialize)]
@@ -84,7 +74,7 @@ pub struct Worker {
     /// The commands that it forwards once the hub knows of its new disk. Otherwise, their inputs would count as lost with the old one.
     #[serde(skip)]
     unforwarded: Option<Vec<Message>>,
-    /// When the timer [`REPORT`] fires.
+    /// When the timer [`Timer::Report`] fires.
     #[serde(skip)]
     reports_at: Option<Time>,
     /// When it last asked to be registered.
@@ -171,7 +161,7 @@ impl Worker {
 
     /// Whether the hub has registered the worker, as far as the worker knows.
     #[must_use]
-    pub const fn is_welcome(&self) -> bool {
+    pub(crate) const fn is_welcome(&self) -> bool {
         self.is_welcome
     }
 
@@ -199,7 +189,7 @@ impl Worker {
 
     /// Whether the worker still waits for a job.
     pub(super) fn wants(&self, job: &Job) -> bool {
-        self.runs(job.copy) && (!self.is_ending(job.copy) || awaits_end(&job.call))
+        self.runs(job.copy) && (!self.is_ending(job.copy) || *job.call == Call::EndOfRun)
     }
 
     /// Whether its end now could cut off a native program, or lose the result of one.
@@ -213,7 +203,7 @@ impl Worker {
 
     /// The encoded length of the finished copies that it is meant to remember.
     pub(crate) fn history_bytes(&self) -> u64 {
-        let lengths = self.done.iter().take(DONE_MAX).flat_map(postcard::experimental::serialized_size);
+        let lengths = self.done.iter().take(DONE_MAX).flat_map(postcard::serialized_size);
         lengths.sum::<usize>() as u64
     }
 
@@ -268,8 +258,8 @@ impl Worker {
                 self.begin(cx);
             }
             Input::Timer { timer: Timer::Heartbeat } => self.beat(cx),
-            Input::Timer { timer: REPORT } => self.report_progress(cx),
-            Input::Timer { timer: CHECK_HOLDERS } => self.leave_silent_holders(cx),
+            Input::Timer { timer: Timer::Report } => self.report_progress(cx),
+            Input::Timer { timer: Timer::CheckHolders } => self.leave_silent_holders(cx),
             Input::Timer { timer: Timer::Fetched(copy) } => {
                 if let Some(assignment) = self.fetching.remove(&copy) {
                     self.compute(assignment, cx);
@@ -282,7 +272,7 @@ impl Worker {
             Input::Blob(news) => self.module(news, cx),
             Input::Command { id, mut command } => {
                 if self.capacity.is_networked() && claim_origin(&mut command, cx.me, false) {
-                    let message = Signal::Forward { id, command: Box::new(command) }.into_message();
+                    let message = Message::Forward { id, command: Box::new(command) };
                     match &mut self.unforwarded {
                         Some(held) => held.push(message),
                         None => cx.send_now(self.hub, message),
@@ -349,12 +339,14 @@ impl Worker {
         }
         self.joined_at = cx.now;
         let (worker, begun, mut capacity) = (self.me, self.begun, self.capacity.clone());
-        capacity.tags.retain(|tag| cx.version >= ORDERLY_SHUTDOWN || tag != AFTER_SHUTDOWN);
-        if self.replaced_disks > 0 && capacity.is_networked() {
-            capacity.tags.push(format!("{DISK_TAG}{}", self.replaced_disks));
-        }
+        let earlier = EarlierLives {
+            has_shut_down: EarlierLives::take_from(&mut capacity).has_shut_down
+                && cx.version >= ORDERLY_SHUTDOWN,
+            replaced_disks: if capacity.is_networked() { self.replaced_disks } else { 0 },
+            ..EarlierLives::default()
+        };
         for hub in self.hubs() {
-            cx.send_now(hub, Message::Join { worker, begun, capacity: capacity.clone() });
+            cx.send_now(hub, Message::Join { worker, begun, capacity: capacity.clone(), earlier });
         }
     }
 
@@ -504,7 +496,7 @@ impl Worker {
 
     /// Starts a computation, unless its module is missing.
     fn prepare(&mut self, assignment: AssignedCopy, cx: &mut Cx<'_>) -> Option<(CopyId, JobOutcome)> {
-        match assignment.call.module {
+        match assignment.call.module() {
             Some(module) if !self.has.contains(&module) => {
                 let waiting = self.modules.entry(module).or_default();
                 waiting.push(assignment);
@@ -523,11 +515,11 @@ impl Worker {
         if let Some(defect) = Defect::of(&self.capacity) {
             return self.end(copy, defect.outcome(), cx);
         }
-        if self.is_hasty && work.is_zero() && call.service == Service::StandIn {
-            let answer = stand_in(&call.argument);
+        if self.is_hasty && work.is_zero() && call.is_stand_in() {
+            let answer = stand_in(&call.argument());
             return self.end(copy, JobOutcome::Answered(answer.into()), cx);
         }
-        if ProgramCall::of(&call).is_some_and(|program| !self.capacity.is_idempotent(&program.name)) {
+        if call.program().is_some_and(|program| !self.capacity.is_idempotent(&program.name)) {
             self.programs.insert(copy, ProgramState::Running);
         }
         cx.run(Job { copy, call, work });
@@ -614,7 +606,7 @@ impl Worker {
         {
             // A program may take its time to end, and a cancelled job reports nothing.
             if std::mem::replace(state, ProgramState::Ending) == ProgramState::Running {
-                cx.run(Job { copy, call: Arc::new(end_of_run()), work: Duration::ZERO });
+                cx.run(Job { copy, call: Arc::new(Call::EndOfRun), work: Duration::ZERO });
             }
             return None;
         }
@@ -683,7 +675,7 @@ mod tests {
     use seedbed_contract::testing::Bench;
 
     use super::*;
-    use crate::call::{Call, Limits};
+    use crate::call::Limits;
     use crate::cluster::Parameters;
     use crate::program::ProgramCall;
 
@@ -695,11 +687,13 @@ mod tests {
         for me in [0, 1] {
             let mut bench = Bench::<Cluster>::new(config.clone(), me);
             bench.start(Vec::new());
-            let call = Arc::new(
-                ProgramCall { name: "zip".into(), ..ProgramCall::default() }.into_call(Limits::default()),
-            );
+            let call = Arc::new(Call::Program(
+                ProgramCall { name: "zip".into(), ..ProgramCall::default() },
+                Limits::default(),
+            ));
             let (data, ram, work) = Default::default();
-            let assignments = vec![AssignedCopy { copy: CopyId(1), call, work, data, cores: 1, ram }];
+            let assignments =
+                vec![AssignedCopy { copy: CopyId(1), call, work, data, cores: 1, ram, terms: None }];
             let assign = Message::Assign { begun: bench.node.worker().unwrap().begun, assignments };
             for from in [JOINED, 2, HUB.0] {
                 bench.hear(from, Message::Leads);
@@ -718,7 +712,8 @@ mod tests {
         let (copy, call, work) = (CopyId(1), Call::stand_in(""), Duration::from_secs(1));
         let data = seedbed_contract::settings::Bytes(1 << 30);
         let ram = Default::default();
-        let assignments = vec![AssignedCopy { copy, call: Arc::clone(&call), work, data, cores: 1, ram }];
+        let assignments =
+            vec![AssignedCopy { copy, call: Arc::clone(&call), work, data, cores: 1, ram, terms: None }];
         let assign = Message::Assign { begun: bench.node.worker().unwrap().begun, assignments };
         bench.hear(HUB.0, assign.clone());
         bench.timer(Timer::Fetched(copy));

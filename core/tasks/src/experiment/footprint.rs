@@ -1,7 +1,6 @@
 //! What hubs and workers are meant to keep, for the check `bounded-state`.
 
-use seedbed_contract::__private::Footprint;
-use seedbed_core_log::__private::without_retained_entries;
+use seedbed_contract::footprint::Footprint;
 use seedbed_core_log::EmbedsLog;
 
 use crate::cluster::{Cluster, Worker};
@@ -15,5 +14,5 @@ pub(crate) fn adjust(node: &Cluster, mut footprint: Footprint) -> Footprint {
     let hub = hub_node.hub();
     footprint.state_bytes += hub.incident_bytes();
     let remembered = hub.remembered().min(hub_node.config.parameters.hub.remembered.into());
-    Footprint { needed: u64::from(hub.open()) + remembered, ..without_retained_entries(log, footprint) }
+    Footprint { needed: u64::from(hub.open()) + remembered, ..log.without_retained_entries(footprint) }
 }

@@ -1,7 +1,7 @@
 //! The hub's estimates of the rates at which the data of tasks reach the workers of a scenario.
 
-use seedbed_contract::__private::Bandwidths;
 use seedbed_contract::NodeId;
+use seedbed_contract::hardware::Bandwidths;
 use seedbed_contract::settings::Rate;
 
 use crate::cluster::USUAL_RATE;

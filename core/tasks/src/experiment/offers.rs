@@ -3,10 +3,10 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use seedbed_contract::__private::{
+use seedbed_contract::NodeId;
+use seedbed_contract::hardware::{
     Bandwidths, Fitting, Hardware, Latencies, ModelRemarks, NodeHardware, Reconfigure,
 };
-use seedbed_contract::NodeId;
 use seedbed_contract::settings::{Setting, Value};
 
 use super::links::Links;

@@ -59,10 +59,6 @@ impl Saboteurs {
         self.conduct.get(node.0 as usize)?.as_ref()
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
-        self.conduct.iter().all(Option::is_none)
-    }
-
     /// For each group, the number of workers that its share selects.
     pub(crate) fn drawn(&self) -> &[usize] {
         &self.drawn

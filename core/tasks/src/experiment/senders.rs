@@ -3,12 +3,12 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use seedbed_contract::__private::Sender;
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::run_event::Sender;
 use seedbed_contract::{Duration, Time};
 
 use crate::cluster::Command;
-use crate::hub::{Hub, TaskId, UserId};
+use crate::hub::{Hub, Rerun, TaskId, UserId};
 
 /// The submissions that have reached a node, and that no hub has accepted yet.
 #[derive(Clone, Debug, Default)]
@@ -29,20 +29,21 @@ impl Senders {
     pub(super) fn note(&mut self, command: &Command, sender: Sender, now: Time) {
         let (Command::Submit { user, tasks, .. }
         | Command::SubmitOnce { user, tasks, .. }
+        | Command::Rerun { user, rerun: Rerun { tasks, .. } }
         | Command::SubmitProfiled { user, tasks, .. }) = command
         else {
             return;
         };
         let Some(first) = tasks.first() else { return };
         let sent = Time(now.0.saturating_sub(sender.way_there.as_nanos()));
-        let clients = self.0.entry((*user, first.call.argument.clone())).or_default();
+        let clients = self.0.entry((*user, first.call.argument())).or_default();
         clients.push_back(Client { workload: sender.workload, sent, way_back: sender.way_back });
     }
 
     /// The client of the job that begins with this task; none if it is of no workload.
     pub(super) fn take(&mut self, first: TaskId, hub: &Hub) -> Option<Client> {
         let task = hub.task(first)?;
-        let key = (task.user, task.spec.call.argument.clone());
+        let key = (task.user, task.spec.call.argument());
         let mut clients = self.0.remove(&key)?;
         let client = clients.pop_front();
         if !clients.is_empty() {

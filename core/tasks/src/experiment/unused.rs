@@ -1,7 +1,7 @@
 //! The parameters that other parameters leave without effect, and the nodes that read each parameter.
 
-use seedbed_contract::__private::Readers;
 use seedbed_contract::UnusedKey;
+use seedbed_contract::unused_key::Readers;
 
 use crate::cluster::{Config, Parameters};
 use crate::hub::{DagPolicy, Health, NodePolicy, QueuePolicy};

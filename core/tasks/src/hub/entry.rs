@@ -6,9 +6,12 @@ use seedbed_contract::settings::{Bytes, Rate, StoredValue};
 use seedbed_contract::{CommandId, Duration, Time};
 use serde::{Deserialize, Serialize};
 
+use super::data::files::Inputs;
+use super::data::reports::DataReport;
+use super::lifecycle::rerun::Rerun;
 use super::lifecycle::stage::TaskStage;
 use super::state::profile::Profile;
-use crate::call::Call;
+use crate::call::{Call, NO_MODULE};
 use crate::dag::{Edge, GraphError};
 use crate::program::{IDEMPOTENT_PREFIX, TAG_PREFIX};
 use crate::trust::{Fixed, Identity, Judgement, TaskAnswer, Validation};
@@ -16,15 +19,15 @@ use crate::trust::{Fixed, Identity, Judgement, TaskAnswer, Validation};
 /// The maximum number of tags of a task or a worker.
 pub const TAGS_MAX: usize = 16;
 /// The maximum number of tags of a worker. A program with declared values has a second tag, and an idempotent one a third.
-pub const WORKER_TAGS_MAX: usize = 3 * TAGS_MAX;
+pub(crate) const WORKER_TAGS_MAX: usize = 3 * TAGS_MAX;
 /// The maximum length of a tag, in bytes.
-pub const TAG_BYTES_MAX: usize = 64;
+pub(crate) const TAG_BYTES_MAX: usize = 64;
 /// The maximum number of cores of a task or a worker.
 pub const CORES_MAX: u32 = 1_000_000;
 /// The maximum number of retries of a task.
-pub const RETRIES_MAX: u32 = 1_000;
+pub(crate) const RETRIES_MAX: u32 = 1_000;
 /// The maximum number of different needs among unfinished tasks. The time of each decision grows with it.
-pub const NEEDS_MAX: usize = 10_000;
+pub(crate) const NEEDS_MAX: usize = 10_000;
 
 /// The number of a task, in the order of submission.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
@@ -111,6 +114,17 @@ pub struct Capacity {
     pub rate: Rate,
 }
 
+/// What a worker tells of its earlier lives when it registers.
+#[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
+pub struct EarlierLives {
+    /// Whether the last one has stopped in order. The hub may not have heard that.
+    pub has_shut_down: bool,
+    /// How often its simulated disk was replaced.
+    pub replaced_disks: u32,
+    /// The number of tags that followed that count when it was read, so that an entry is written back as it was.
+    pub(crate) later_tags: u8,
+}
+
 /// An entry of the log.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Entry {
@@ -122,6 +136,7 @@ pub struct Entry {
 
 /// An event that changes the state of a hub.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+#[serde(remote = "Self")]
 pub enum Event {
     /// A user submits tasks. The hub accepts all of them, or none.
     Submit {
@@ -143,7 +158,7 @@ pub enum Event {
         /// The task.
         task: TaskId,
     },
-    /// A worker registers. Any copies that it had are lost.
+    /// Only in early logs: a worker registers, and its heartbeats follow in the log. Any copies that it had are lost.
     WorkerJoined {
         /// The worker.
         worker: Identity,
@@ -155,7 +170,7 @@ pub enum Event {
         /// The worker.
         worker: Identity,
     },
-    /// A worker sends a heartbeat.
+    /// Only in early logs: a worker sends a heartbeat.
     Heartbeat {
         /// The worker.
         worker: Identity,
@@ -225,8 +240,11 @@ pub enum Event {
         edges: Vec<Edge>,
         /// The profile of each task, from the workflow or the job log.
         profiles: Vec<Profile>,
+        /// Where the inputs are, if they do not all come from the hub.
+        #[serde(skip)]
+        inputs: Option<Box<Inputs>>,
     },
-    /// A worker registers, and any copies that it had are lost. Its heartbeats are not in the log: see [`Watch`](super::Watch).
+    /// A worker registers, and any copies that it had are lost. Its heartbeats are not in the log.
     Registered {
         /// The worker.
         worker: Identity,
@@ -242,6 +260,44 @@ pub enum Event {
     },
     /// A node becomes the leading hub. It takes over the failure detection of workers, and the previous leader's reference run is lost.
     Led,
+    /// These copies are computed, and their outputs are on their way back.
+    Computed {
+        /// The copies.
+        copies: Vec<CopyId>,
+    },
+    /// These copies wait at their worker for capacity or for data, so their leases are renewed.
+    Delayed {
+        /// The copies.
+        copies: Vec<CopyId>,
+    },
+    /// An absent worker cannot return, because it is no longer a member.
+    LeftForGood {
+        /// The worker.
+        worker: Identity,
+    },
+    /// A worker has ended its runs, and stops in order.
+    Shutdown {
+        /// The worker.
+        worker: Identity,
+        /// The random number that the worker drew when this life began.
+        begun: u64,
+    },
+    /// A worker reports on its data.
+    Data {
+        /// The worker.
+        worker: Identity,
+        /// The report.
+        report: DataReport,
+    },
+    /// A user runs failed or cancelled tasks again. If the user repeats that, the hub answers as before.
+    Rerun {
+        /// The number of the command, which the reply repeats.
+        command: CommandId,
+        /// The user.
+        user: UserId,
+        /// The tasks and their successors.
+        rerun: Rerun,
+    },
 }
 
 /// The result of a copy.
@@ -419,7 +475,12 @@ impl Spec {
         if !are_valid_tags(&self.needs.tags, TAGS_MAX) {
             return Some("tags must be few, short, in ascending order, and each there once");
         }
-        if let Some(flaw) = self.call.flaw() {
+        let flaw = match &*self.call {
+            Call::Service(call) => call.flaw(),
+            Call::Program(..) => None,
+            Call::EndOfRun => Some(NO_MODULE),
+        };
+        if let Some(flaw) = flaw {
             return Some(flaw);
         }
         (self.retries > RETRIES_MAX).then_some("it may be tried again 1,000 times at most")

@@ -56,11 +56,14 @@
 //!   fail, and `exhausted_tasks` the tasks that all workers have had. `orphaned_runs` keeps the runs of a native program apart.
 //! - `builtin` has the node and queue policies, and `custom` calls those that users write. `data` tracks the data of simulated tasks.
 //! - `state`: `audit` checks the invariants that must hold after each entry, and `invariants` asserts them in debug builds.
+//! - `encoding` has the bytes of the log, and `earlier` the code that only the logs of earlier releases reach.
 
 mod builtin;
 mod custom;
 pub(crate) mod data;
 mod dispatch;
+mod earlier;
+pub(crate) mod encoding;
 pub(crate) mod entry;
 mod lifecycle;
 mod planning;
@@ -83,26 +86,30 @@ use state::profile::WorkerCores;
 pub use builtin::node::{Candidate, NodePolicy};
 pub use builtin::queue::{Key, QueuePolicy, Shares};
 pub(crate) use custom::PolicyUsage;
+pub use data::files::Inputs;
+pub use data::reports::DataReport;
 pub(crate) use dispatch::overrides::Override;
 pub(crate) use dispatch::send_ahead::{NO_LEASE, report_period};
 pub use dispatch::worker_queue::Binding;
-pub(crate) use entry::WORKER_TAGS_MAX;
 pub use entry::{
-    CORES_MAX, Capacity, CopyId, CopyOutcome, Entry, Event, NEEDS_MAX, Needs, Output, RETRIES_MAX, Reply,
-    RequestError, Spec, TAG_BYTES_MAX, TAGS_MAX, TaskId, UserId,
+    CORES_MAX, Capacity, CopyId, CopyOutcome, EarlierLives, Entry, Event, Needs, Output, Reply, RequestError,
+    Spec, TAGS_MAX, TaskId, UserId,
 };
+pub(crate) use entry::{RETRIES_MAX, TAG_BYTES_MAX, WORKER_TAGS_MAX};
 pub use lifecycle::health::Health;
-pub use lifecycle::liveness::Watch;
-pub(crate) use lifecycle::rerun;
+pub(crate) use lifecycle::liveness::Watch;
+pub use lifecycle::rerun::{Rerun, RerunError};
 pub use lifecycle::stage::{TaskFailure, TaskStage};
 pub(crate) use lifecycle::stranded_tasks::LOSS_RETRIES_MAX;
-pub use planning::plan::{DagPolicy, PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MAX};
+pub use planning::plan::DagPolicy;
 pub(crate) use rules::Tariff;
-pub use rules::{Parameters, Rules};
+pub use rules::{Parameters, Rules, Ties};
 pub(crate) use sliced::{STEP_BUDGET, SlicedEvent};
 pub use state::State;
 pub use state::audit::Breach;
-pub use state::history::{KEYS_MAX, REASON_BYTES_MAX, TaskHistory};
+pub use state::export::{TaskDetails, TaskRecord, WorkerDetails};
+pub(crate) use state::history::REASON_BYTES_MAX;
+pub use state::history::TaskHistory;
 pub use state::pages::{HubLoader, UnreadablePage};
 pub use state::profile::Profile;
 pub use state::view::{EndedTasks, TaskView, WorkView, WorkerView};

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::{Bandwidths, Latencies};
+use seedbed_contract::hardware::{Bandwidths, Latencies};
 use seedbed_contract::settings::StoredValue;
 use seedbed_contract::{Duration, Keys};
 use seedbed_contract::{choice, settings};
@@ -16,7 +16,7 @@ use super::dispatch::worker_queue::Binding;
 use super::entry::{Event, TAGS_MAX, WORKER_TAGS_MAX};
 use super::lifecycle::health::Health;
 use super::planning::plan::DagPolicy;
-use crate::call::{Call, Service};
+use crate::call::Call;
 use crate::trust::{self, Comparator, Fixed, Policy, Validation};
 
 settings! {
@@ -85,57 +85,18 @@ settings! {
         /// A deliberate bug: if true, the end of a lease also removes the worker's seat, so that the same
         /// worker may get the task again.
         pub seat_after_lease: bool = false;
+        /// Which of equally good workers gets a task (`shortest-queue`, `least-loaded`, `power-of-d`). Default: `random`.
+        pub ties: Option<Ties> = None;
     }
-    later_keys = LaterKeys;
 }
 
 choice! {
     /// The choice among equally good workers.
-    enum Ties {
+    pub enum Ties {
         /// A random one.
         Random,
         /// The one with the lowest number.
         Lowest,
-    }
-}
-
-settings! {
-    /// The settings that were added after [`Parameters`] was frozen, and so cannot be its fields.
-    struct LaterKeys {
-        /// Which of equally good workers gets a task (`shortest-queue`, `least-loaded`, `power-of-d`). Default: `random`.
-        ties: Option<Ties> = None;
-    }
-}
-
-/// The flag in `candidates`, far above its maximum, that encodes `ties = "lowest"`.
-const LOWEST_TIE_FLAG: u32 = 1 << 31;
-
-impl LaterKeys {
-    fn join(self, mut parameters: Parameters) -> Parameters {
-        if self.ties == Some(Ties::Lowest) {
-            parameters.candidates |= LOWEST_TIE_FLAG;
-        }
-        parameters
-    }
-
-    /// Extracts `ties` from the parameters. The default is left out, so that the rules in a log keep the bytes of earlier releases.
-    fn split(parameters: &Parameters) -> (Self, Parameters) {
-        let ties = parameters.breaks_ties_by_lowest_id().then_some(Ties::Lowest);
-        (
-            Self { ties },
-            Parameters { candidates: parameters.candidates & !LOWEST_TIE_FLAG, ..parameters.clone() },
-        )
-    }
-}
-
-impl Parameters {
-    pub(crate) const fn breaks_ties_by_lowest_id(&self) -> bool {
-        self.candidates & LOWEST_TIE_FLAG != 0
-    }
-
-    /// The parameter `candidates`, without the flag for `ties`.
-    pub(super) const fn candidates_max(&self) -> usize {
-        (self.candidates & !LOWEST_TIE_FLAG) as usize
     }
 }
 
@@ -157,7 +118,6 @@ impl Parameters {
 ///   Policies that balance load draw among ties. In a simulation, lost results are computed again, and uploads occupy no capacity.
 pub(super) const LATEST_DECISIONS_VERSION: u32 = 10;
 const PROTOCOL_8_DECISIONS_VERSION: u32 = 9;
-/// Also for a program that drives a [`Hub`](super::Hub) directly: its workers expect only copies for which they have free capacity.
 const PROTOCOL_7_DECISIONS_VERSION: u32 = 8;
 const PROTOCOL_6_DECISIONS_VERSION: u32 = 7;
 const PROTOCOL_5_DECISIONS_VERSION: u32 = 6;
@@ -214,7 +174,7 @@ pub(crate) struct Topology {
 }
 
 impl Rules {
-    /// The rules that the parameters define. `comparator` decides which answers are equal.
+    /// The rules that the parameters define, with the latest decisions. `comparator` decides which answers are equal.
     #[must_use]
     pub fn new(hub: &Parameters, trust: &trust::Parameters, comparator: Comparator) -> Self {
         let policy = |validation: &Validation| {
@@ -223,7 +183,7 @@ impl Rules {
         Self {
             hub: hub.clone(),
             trust_parameters: trust.clone(),
-            decisions: PROTOCOL_7_DECISIONS_VERSION,
+            decisions: LATEST_DECISIONS_VERSION,
             is_logged: false,
             policies: Validation::ALL.iter().map(policy).collect(),
             validation: trust.validation,
@@ -269,7 +229,8 @@ impl Rules {
         self.decisions >= 6
     }
 
-    pub(super) const fn has_v6_state(&self) -> bool {
+    /// Whether snapshots have the [`Timing`](super::state::timing::Timing).
+    pub(super) const fn saves_timing(&self) -> bool {
         self.decisions >= 6
     }
 
@@ -311,7 +272,7 @@ impl Rules {
     }
 
     pub(super) const fn breaks_ties_randomly(&self) -> bool {
-        self.decisions >= 10 && !self.hub.breaks_ties_by_lowest_id()
+        self.decisions >= 10 && !matches!(self.hub.ties, Some(Ties::Lowest))
     }
 
     pub(super) const fn searches_by_tag(&self) -> bool {
@@ -360,7 +321,7 @@ impl Rules {
     /// The version of the decisions that applies once the log names version `logged`. Each term opens with the compatible version, but a
     /// state that has reached version 6 never goes back.
     pub(super) fn effective_decisions_version(&self, logged: u32) -> u32 {
-        if self.is_logged && self.has_v6_state() { logged.max(self.decisions) } else { logged }
+        if self.is_logged && self.decisions >= 6 { logged.max(self.decisions) } else { logged }
     }
 
     /// Whether a task that has lost copies, and has no worker left, is retried at once. That would hide DistriCloud's flaw.
@@ -371,9 +332,9 @@ impl Rules {
     /// The length of the lease for a computation that should take this time.
     pub(super) fn lease_length(&self, expected: Duration, call: &Call) -> Duration {
         let lease = self.hub.lease.max(expected * u64::from(self.hub.lease_times));
-        if self.decisions >= 1 && call.service != Service::StandIn {
+        if self.decisions >= 1 && !call.is_stand_in() {
             // The worker stops the computation within its time limit, and its heartbeats show whether it has lost the copy.
-            return lease.max(expected + call.limits.time + self.hub.lease);
+            return lease.max(expected + call.limits().time + self.hub.lease);
         }
         lease
     }
@@ -381,7 +342,7 @@ impl Rules {
     /// The rules as an event for the log.
     #[must_use]
     pub fn event(&self) -> Event {
-        let hub = PolicyFactories::to_stored(self.factories.as_deref(), StoredValue::of(&self.hub));
+        let hub = PolicyFactories::to_stored(self.factories.as_deref(), self.hub.to_stored());
         let trust = StoredValue::of(&self.trust_parameters);
         Event::Rules { decisions: self.decisions, hub, trust }
     }

@@ -14,7 +14,6 @@ use std::sync::Arc;
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{CommandId, Time};
 
-use super::data::reports::DataReport;
 use super::lifecycle::alarms::TickProgress;
 use super::lifecycle::cascade::Cascade;
 use super::lifecycle::submit::{Submission, SubmitPhase, TASKS_PER_STEP};
@@ -27,7 +26,7 @@ pub(crate) const STEP_BUDGET: usize = 2 * TASKS_PER_STEP;
 /// The progress of a partly applied event, with the pending work of its [`Transition`].
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SlicedEvent {
-    /// Whether the event registers a lost worker that has not restarted. The frozen [`Event`] has no field for that.
+    /// Whether the event registers a lost worker that has not restarted. The log does not say so: the machine around the hub knows.
     pub(crate) is_return: bool,
     next: NextPart,
     available_workers: OrderedSet<Identity>,
@@ -78,16 +77,7 @@ impl SlicedEvent {
                 hub.rules.topology.clone(),
             ) {
                 rules.trust_policy(None).take_over(&mut hub.state.book);
-                if rules.tracks_incidents() && !hub.rules.tracks_incidents() {
-                    hub.state.drop_old_inputs();
-                }
-                if rules.tracks_orphaned_runs() && !hub.rules.tracks_orphaned_runs() {
-                    hub.state.now = hub.state.now.max(at);
-                    hub.state.strays.since = hub.state.wall_clock();
-                }
-                if hub.rules.replicas_may_hold_different_jobs() && !rules.replicas_may_hold_different_jobs() {
-                    hub.state.jobs = Default::default();
-                }
+                hub.state.convert(&hub.rules, &rules, at);
                 hub.rules = Arc::new(rules);
                 if let Some(custom) = &mut hub.custom {
                     custom.index_alarms(&hub.rules, &hub.state);
@@ -184,7 +174,10 @@ impl Transition<'_> {
 
     fn on_event(&mut self, event: &Event, is_return: bool) -> NextPart {
         match event {
-            Event::Submit { .. } | Event::SubmitProfiled { .. } | Event::SubmitOnce { .. } => {
+            Event::Submit { .. }
+            | Event::SubmitProfiled { .. }
+            | Event::SubmitOnce { .. }
+            | Event::Rerun { .. } => {
                 return NextPart::Submit(Box::new(SubmitPhase::Admit));
             }
             &Event::Cancel { command, user, task } => match self.cancellation_cascade(user, task) {
@@ -201,12 +194,6 @@ impl Transition<'_> {
             Event::Tick => return NextPart::Tick(TickProgress::default()),
             Event::WorkerJoined { worker, capacity } => self.on_worker_joined(*worker, capacity),
             Event::WorkerLeft { worker } => self.remove_worker(*worker),
-            Event::Heartbeat { worker: Identity::HUB, running: computed } if self.rules.sends_ahead() => {
-                computed.iter().for_each(|copy| self.on_copy_computed(*copy));
-            }
-            Event::Dropped { worker: Identity::HUB, copies: delayed } if self.rules.sends_ahead() => {
-                delayed.iter().for_each(|copy| self.renew_lease(*copy));
-            }
             Event::Heartbeat { worker, running } => self.on_heartbeat(*worker, running),
             Event::ReferenceComputed { copy, outcome } => self.on_reference_result(*copy, outcome),
             Event::Resumed { next_copy } => self.state.next_copy = self.state.next_copy.max(next_copy.0),
@@ -214,19 +201,22 @@ impl Transition<'_> {
             Event::Rules { .. } => self.mark_queue_for_review(),
             Event::Registered { worker, capacity } if is_return => self.readmit_worker(*worker, capacity),
             Event::Registered { worker, capacity } => self.register_worker(*worker, capacity),
-            Event::Dropped { worker, .. }
-                if self.rules.counts_shutdowns() && event.as_shutdown().is_some() =>
-            {
-                self.on_worker_shutdown(*worker);
+            Event::Computed { copies } if self.rules.sends_ahead() => {
+                copies.iter().for_each(|copy| self.on_copy_computed(*copy))
             }
-            Event::Dropped { worker, copies }
-                if self.rules.tracks_data() && DataReport::from_copies(copies).is_some() =>
-            {
-                DataReport::from_copies(copies)
-                    .into_iter()
-                    .for_each(|report| self.apply_data_report(*worker, report));
+            Event::Delayed { copies } if self.rules.sends_ahead() => {
+                copies.iter().for_each(|copy| self.renew_lease(*copy))
             }
-            Event::Dropped { worker, copies } if copies.is_empty() => self.forget_absence(*worker),
+            Event::Shutdown { worker, .. } if self.rules.counts_shutdowns() => {
+                self.on_worker_shutdown(*worker)
+            }
+            Event::Data { worker, report } if self.rules.tracks_data() => {
+                self.apply_data_report(*worker, *report)
+            }
+            Event::Computed { .. } | Event::Delayed { .. } | Event::Shutdown { .. } | Event::Data { .. } => {
+                self.on_event_of_later_decisions(event)
+            }
+            Event::LeftForGood { worker } => self.forget_absence(*worker),
             Event::Dropped { worker, copies } => self.on_copies_dropped(*worker, copies),
             Event::Led => self.on_new_leader(),
         }

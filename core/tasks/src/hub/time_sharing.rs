@@ -1,6 +1,6 @@
 //! Time-shared workers, which run more tasks at once than they have cores.
 //!
-//! [`Capacity`] is part of the stored log, so a tag marks such a worker. Policies still see its true cores.
+//! A tag marks such a worker. Policies still see its true cores.
 
 use seedbed_contract::{Duration, Time};
 
@@ -60,7 +60,7 @@ impl State {
         // While the copies still share cores, the start time of the newest one counts for all.
         let count = if worker.slowdown() > 1 { 1 } else { worker.copies.len() };
         for copy in worker.copies.iter().rev().take(count) {
-            self.supplement.started.insert(*copy, self.now);
+            self.timing.started.insert(*copy, self.now);
         }
     }
 }
@@ -78,7 +78,7 @@ impl Transition<'_> {
             Alarm::Lease(_) => self.rules.lease_length(expected, &assignment.call),
             _ => expected * u64::from(self.rules.hub.stragglers),
         };
-        let end = *state.supplement.started.get(timed)? + length;
+        let end = *state.timing.started.get(timed)? + length;
         (end > state.now).then_some(end)
     }
 

@@ -1,7 +1,7 @@
 //! Run times in the form of the benchmark of Braun et al. (JPDC 2001): those of the first task on all workers, then those of the
 //! second, and so on. Many copies begin with a line `TASKS WORKERS`, which may have a third number.
 
-use seedbed_contract::__private::is_margin;
+use seedbed_contract::table::margins::is_margin;
 use seedbed_contract::{choice, settings};
 
 use super::ImportError;

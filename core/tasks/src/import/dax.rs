@@ -6,7 +6,7 @@ use roxmltree::{Document, Node};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use super::files::{Listed, Listing, cores, nanos};
-use super::{ImportError, Published, excerpt, shortened};
+use super::{ImportError, Workflow, excerpt, shortened};
 use order::{Disorder, PAIRS_MAX};
 
 /// The numbers below 0 in a workflow. Pegasus's generator draws some, as in Epigenomics_997. They count as 0.
@@ -26,7 +26,7 @@ impl Negatives {
 
 /// Reads a workflow. The name of a task is the `name` and the `id` of its job, and its work is its `runtime`, in
 /// seconds. A job depends on its parents, and on the jobs that write its files: see [`order`].
-pub(super) fn read(text: &str) -> Result<Published, ImportError> {
+pub(super) fn read(text: &str) -> Result<Workflow, ImportError> {
     let document = Document::parse(text).map_err(|error| {
         let place = error.pos();
         ImportError::text(place.row as usize, place.col as usize, shortened(&error.to_string()))
@@ -113,15 +113,15 @@ pub(super) fn read(text: &str) -> Result<Published, ImportError> {
             wrong(root, format!("too many jobs share files, {expected}, and few files with several writers"))
         }
     })?;
-    let mut published = Listing { tasks, pairs, sizes, place: "job" }.assemble()?;
-    published.doubts.extend(negatives.warning());
+    let mut workflow = Listing { tasks, pairs, sizes, place: "job" }.assemble()?;
+    workflow.doubts.extend(negatives.warning());
     if let Some((name, _)) = files.iter().find(|(_, place)| of_several_sizes.contains(place)) {
         let (count, example) = (of_several_sizes.len(), excerpt(name));
-        published
+        workflow
             .doubts
             .push(format!("files with several sizes count with the largest one: {count}, such as {example}"));
     }
-    Ok(published)
+    Ok(workflow)
 }
 
 /// The size of a file in bytes, or 0 if the element tells none.

@@ -9,7 +9,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::Bytes;
 
 use super::files::nanos;
-use super::{ImportError, Published, Workflow, excerpt};
+use super::{ImportError, Workflow, excerpt};
 use crate::dag::{Edge, Task, TaskGraph};
 
 /// The number of operations that take one unit of time.
@@ -20,7 +20,7 @@ const FOR_DRAWING: [&str; 9] =
 
 /// Reads a graph. The `size` of a task is its number of operations: a billion take one `unit` of time. A task without a
 /// size takes one unit. The `size` of an edge is its data in bytes.
-pub(super) fn read(text: &str, unit: Duration) -> Result<Published, ImportError> {
+pub(super) fn read(text: &str, unit: Duration) -> Result<Workflow, ImportError> {
     let tokens = tokens(text, "->")?;
     let last = tokens.last().map_or(1, |token| token.line);
     let mut parser = Parser {
@@ -45,12 +45,12 @@ pub(super) fn read(text: &str, unit: Duration) -> Result<Published, ImportError>
     }
     let graph = TaskGraph::new(tasks, parser.edges);
     let graph = graph.map_err(|error| ImportError::text(last, 1, error.to_string()))?;
-    let mut published = Published::from(Workflow::from(graph));
+    let mut workflow = Workflow::from(graph);
     if let Some(name) = parser.other_number.filter(|_| parser.sizes.iter().all(Option::is_none)) {
         let name = excerpt(&name);
-        published.doubts.push(format!("no task has a `size`, so each takes one `unit` of time. The attribute {name} is not read: rename it"));
+        workflow.doubts.push(format!("no task has a `size`, so each takes one `unit` of time. The attribute {name} is not read: rename it"));
     }
-    Ok(published)
+    Ok(workflow)
 }
 
 struct Parser {

@@ -4,7 +4,7 @@ use seedbed_contract::ordered::OrderedMap;
 use serde::Deserialize;
 
 use super::files::{Listed, Listing, at, bytes, cores, nanos};
-use super::{ImportError, Published, excerpt};
+use super::{ImportError, Workflow, excerpt};
 
 /// A task of these versions. Some keys were renamed from one to the next, and a file may have both.
 #[derive(Deserialize)]
@@ -43,7 +43,7 @@ const TASKS: &str = "workflow.tasks";
 
 /// Reads the tasks. A task without a run time takes none. A task for which no dependency is listed depends on those
 /// that write its files.
-pub(super) fn read(early: Vec<EarlyTask>) -> Result<Published, ImportError> {
+pub(super) fn read(early: Vec<EarlyTask>) -> Result<Workflow, ImportError> {
     let names = names(&early);
     // A name counts before an `id`, and the first task before others.
     let mut places: OrderedMap<&str, usize> = OrderedMap::new();

@@ -5,7 +5,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::Bytes;
 use seedbed_sort::ColdSort;
 
-use super::{ImportError, Published, TaskNeeds, Workflow};
+use super::{ImportError, TaskNeeds, Workflow};
 use crate::dag::{Edge, Task, TaskGraph};
 use crate::hub::CORES_MAX;
 use crate::hub::data::files::{File, Files};
@@ -39,7 +39,7 @@ pub(super) struct Listing<'a> {
 impl Listing<'_> {
     /// The workflow. The data of an edge are the files that the first task writes and the second one reads. Files that
     /// no task writes come from outside.
-    pub(super) fn assemble(mut self) -> Result<Published, ImportError> {
+    pub(super) fn assemble(mut self) -> Result<Workflow, ImportError> {
         for task in &mut self.tasks {
             for files in [&mut task.inputs, &mut task.outputs] {
                 files.cold_sort();
@@ -64,7 +64,7 @@ impl Listing<'_> {
             let place = error.task().map_or_else(|| self.place.to_owned(), |task| at(self.place, task));
             ImportError::json(place, error.to_string())
         })?;
-        Ok(Published { workflow: Workflow { graph, needs }, files, outputs, doubts: Vec::new() })
+        Ok(Workflow { graph, needs, files, outputs, doubts: Vec::new() })
     }
 
     /// The files that one task writes and the files that another reads, the shorter list first.

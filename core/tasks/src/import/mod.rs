@@ -40,6 +40,12 @@ pub struct Workflow {
     pub graph: TaskGraph,
     /// What each task needs, by its index.
     pub needs: Vec<TaskNeeds>,
+    /// Empty if its format names no files.
+    pub(crate) files: Files,
+    /// For each task, the size of the files that it writes and no other task reads. Empty likewise.
+    pub(crate) outputs: Vec<Bytes>,
+    /// What may have been read otherwise than its author meant.
+    doubts: Vec<String>,
 }
 
 /// What a task of a published workflow needs besides time.
@@ -53,29 +59,11 @@ pub struct TaskNeeds {
     pub input: Bytes,
 }
 
-/// A published workflow, with what the frozen [`Workflow`] cannot say.
-#[derive(Clone, Debug)]
-pub(crate) struct Published {
-    pub(crate) workflow: Workflow,
-    /// Empty if its format names no files.
-    pub(crate) files: Files,
-    /// For each task, the size of the files that it writes and no other task reads. Empty likewise.
-    pub(crate) outputs: Vec<Bytes>,
-    /// What may have been read otherwise than its author meant.
-    doubts: Vec<String>,
-}
-
-impl From<Workflow> for Published {
-    fn from(workflow: Workflow) -> Self {
-        Self { workflow, files: Files::default(), outputs: Vec::new(), doubts: Vec::new() }
-    }
-}
-
 impl From<TaskGraph> for Workflow {
     /// A workflow whose tasks need nothing but time.
     fn from(graph: TaskGraph) -> Self {
         let needs = vec![TaskNeeds::default(); graph.len()];
-        Self { graph, needs }
+        Self { graph, needs, files: Files::default(), outputs: Vec::new(), doubts: Vec::new() }
     }
 }
 
@@ -95,28 +83,27 @@ impl From<TaskGraph> for Workflow {
 /// # Errors
 /// The first mistake and its place.
 pub fn workflow(text: &str, unit: Duration) -> Result<Workflow, ImportError> {
-    workflow_with_reading(text, unit).map(|(published, _)| published.workflow)
+    workflow_with_reading(text, unit).map(|(workflow, _)| workflow)
 }
 
 /// The same, with the way in which it was read.
-pub(crate) fn workflow_with_reading(text: &str, unit: Duration) -> Result<(Published, Reading), ImportError> {
+pub(crate) fn workflow_with_reading(text: &str, unit: Duration) -> Result<(Workflow, Reading), ImportError> {
     let begins = |with: &str| text.trim_start().starts_with(with);
     let first = text::lines(text, '#').next();
-    let (published, form) = if begins("{") {
+    let (workflow, form) = if begins("{") {
         (wfcommons::read(text)?, "WfCommons")
     } else if begins("<") {
         (dax::read(text)?, "DAX")
     } else if ["digraph", "strict", "/*", "//"].into_iter().any(begins) {
         (dot::read(text, unit)?, "DOT")
     } else if first.is_some_and(|line| line.words().count() > 1 || line.has([',', ';', '\t'])) {
-        (table::dependencies(text, unit)?.into(), "table of dependencies")
+        (table::dependencies(text, unit)?, "table of dependencies")
     } else {
-        (Workflow::from(stg(text, unit)?).into(), "Standard Task Graph Set")
+        (stg(text, unit)?.into(), "Standard Task Graph Set")
     };
-    let workflow = &published.workflow;
     let mut reading = Reading::new(form, workflow.graph.len(), "task")
         .with_remark(format!("{} dependencies", workflow.graph.edges().count()))
         .with_first_rows(workflow.graph.tasks().map(|task| format!("{:?} takes {}", task.name, task.work)));
-    reading.doubts.clone_from(&published.doubts);
-    Ok((published, reading))
+    reading.doubts.clone_from(&workflow.doubts);
+    Ok((workflow, reading))
 }

@@ -1,8 +1,10 @@
 //! The numbers of a matrix, with the names above and beside them.
 
-use seedbed_contract::__private::{Notes, are_units, drop_margins, has_any, split_rows};
 use seedbed_contract::Duration;
 use seedbed_contract::distribution::Reading;
+use seedbed_contract::table::margins::{are_units, drop_margins, split_rows};
+use seedbed_contract::table::notes::Notes;
+use seedbed_contract::table::unit::has_any;
 use seedbed_contract::table::{Cell, Columns, Table, TableError, Unit, words};
 
 use super::{ImportError, MatrixKeys, braun};

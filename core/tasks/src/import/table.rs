@@ -1,10 +1,10 @@
 //! Task graphs and run times as tables: CSV with a row for each task.
 
-use seedbed_contract::__private::{is_summary, is_total};
 use seedbed_contract::Duration;
 use seedbed_contract::distribution::Reading;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::Bytes;
+use seedbed_contract::table::summary::{is_summary, is_total};
 
 use super::files::nanos;
 use super::sheet::{Row, Sheet, counts};

@@ -406,11 +406,8 @@ fn negative_numbers_of_a_dax_count_as_0_with_a_warning() {
         <job id="b" runtime="2"><uses file="f" link="input" size="-5"/><uses file="g" link="input" size="7"/></job>
     </adag>"#;
     let (read, reading) = workflow_with_reading(text, UNIT).unwrap();
-    assert_eq!(
-        read.workflow.graph.tasks().map(|task| task.work).collect::<Vec<_>>(),
-        [0, 2].map(Duration::from_secs)
-    );
-    assert_eq!(read.workflow.graph.edges().map(|edge| edge.data).collect::<Vec<_>>(), [Bytes(7)]);
+    assert_eq!(read.graph.tasks().map(|task| task.work).collect::<Vec<_>>(), [0, 2].map(Duration::from_secs));
+    assert_eq!(read.graph.edges().map(|edge| edge.data).collect::<Vec<_>>(), [Bytes(7)]);
     assert_eq!(reading.doubts, ["negative numbers count as 0 (run times: 1, sizes: 2)"]);
     assert!(workflow_with_reading(&text.replace("\"-", "\""), UNIT).unwrap().1.doubts.is_empty());
 }

@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::early::{self, EarlyTask};
 use super::files::{Listed, Listing, at, bytes, cores, nanos};
-use super::{ImportError, Published, excerpt, shortened};
+use super::{ImportError, Workflow, excerpt, shortened};
 use crate::dag::TaskGraph;
 
 /// The supported versions of the format. Up to 1.4, tasks hold their own files and run times.
@@ -77,12 +77,12 @@ const EXECUTED: &str = "workflow.execution.tasks";
 /// # Errors
 /// The first mistake: by line and column if the text is not such a document, otherwise by its path.
 pub fn wfcommons(text: &str) -> Result<TaskGraph, ImportError> {
-    read(text).map(|published| published.workflow.graph)
+    read(text).map(|workflow| workflow.graph)
 }
 
 /// Reads a workflow in WfFormat. The name of a task is its `id`, and its work is its `runtimeInSeconds`, to the
 /// nanosecond. There is an edge from each parent to each child, even if only one of the two lists the other.
-pub(super) fn read(text: &str) -> Result<Published, ImportError> {
+pub(super) fn read(text: &str) -> Result<Workflow, ImportError> {
     let document: Document = serde_json::from_str(text).map_err(|error| syntax(&error))?;
     if !SCHEMA_VERSIONS.contains(&document.schema_version.as_str()) {
         let [first, .., last] = SCHEMA_VERSIONS;
@@ -96,7 +96,7 @@ pub(super) fn read(text: &str) -> Result<Published, ImportError> {
     }
 }
 
-fn specified(specification: Specification, execution: Option<Execution>) -> Result<Published, ImportError> {
+fn specified(specification: Specification, execution: Option<Execution>) -> Result<Workflow, ImportError> {
     let Specification { tasks: specified, files } = specification;
     let ids = index(specified.iter().map(|task| task.id.as_str()), TASKS)?;
     let executed = executed(execution, &specified, &ids)?;

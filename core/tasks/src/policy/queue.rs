@@ -66,7 +66,7 @@ pub(crate) enum KeyForm {
 }
 
 /// The numbers of a key, as integers of the same order.
-pub(crate) type Tuple = SmallVec<[u64; 4]>;
+pub(crate) type Tuple = SmallVec<u64, 4>;
 
 const TUPLE_LENGTH_MAX: usize = 8;
 const NUMBER_MAX: f64 = 1e22;

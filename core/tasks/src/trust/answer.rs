@@ -56,8 +56,8 @@ impl Decimal {
     }
 
     /// The number in billionths.
-    #[must_use]
-    pub const fn as_billionths(self) -> i128 {
+    #[cfg(test)]
+    pub(crate) const fn as_billionths(self) -> i128 {
         self.0
     }
 }
@@ -347,7 +347,7 @@ mod tests {
         fn a_decimal_is_read_back_as_it_was(billionths in any::<i128>()) {
             let decimal = Decimal::billionths(billionths);
             prop_assert_eq!(decimal.to_string().parse(), Ok(decimal));
-            let bytes = postcard::to_allocvec(&decimal).expect("it encodes");
+            let bytes = postcard::to_vec(&decimal).expect("it encodes");
             prop_assert_eq!(postcard::from_bytes::<Decimal>(&bytes), Ok(decimal));
         }
 

@@ -174,7 +174,7 @@ impl TrustBook {
     }
 
     /// All workers that ever had work, in ascending order.
-    pub fn standings(&self) -> impl Iterator<Item = (Identity, &Standing)> {
+    pub(crate) fn standings(&self) -> impl Iterator<Item = (Identity, &Standing)> {
         self.known.iter().map(|(who, standing)| (*who, standing))
     }
 

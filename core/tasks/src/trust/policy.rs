@@ -233,7 +233,7 @@ impl Policy {
     /// task: to idle workers, or to those who voted on a task for which no other worker is left. These checks
     /// either make them credible enough, or expose them.
     #[must_use]
-    pub fn learns_from_checks(&self) -> bool {
+    pub(crate) fn learns_from_checks(&self) -> bool {
         self.validation == Validation::Credibility
     }
 

@@ -48,7 +48,7 @@ pub struct Votes {
 /// The seats of a task, in ascending order of workers. Encoded as a map. Only one is inline, because a hub remembers millions of tasks.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq)]
 #[serde(from = "OrderedMap<Identity, Seat>")]
-pub(super) struct Seats(SmallVec<[(Identity, Seat); 1]>);
+pub(super) struct Seats(SmallVec<(Identity, Seat), 1>);
 
 impl Seats {
     fn find(&self, who: Identity) -> Result<usize, usize> {
@@ -164,7 +164,7 @@ impl Votes {
     }
 
     /// The workers that were asked, in ascending order, each with its seat.
-    pub fn seats(&self) -> impl Iterator<Item = (Identity, &Seat)> {
+    pub(crate) fn seats(&self) -> impl Iterator<Item = (Identity, &Seat)> {
         self.seats.0.iter().map(|(who, seat)| (*who, seat))
     }
 

@@ -58,7 +58,7 @@ fn empty_hub(moves_data: bool) -> ReplicatedHub {
 }
 
 fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_allocvec(value).unwrap()
+    postcard::to_vec(value).unwrap()
 }
 
 fn hash(value: &impl Serialize) -> Hash {

@@ -4,7 +4,8 @@ use std::io::Read;
 use std::sync::Arc;
 
 use seedbed_contract::Time;
-use seedbed_core_tasks::hub::{Entry, Hub, HubLoader, Parameters, Rules};
+use seedbed_core_tasks::call::Call;
+use seedbed_core_tasks::hub::{Entry, Hub, HubLoader, Output, Parameters, Rules};
 use seedbed_core_tasks::trust::{self, Comparator};
 use serde::Deserialize;
 
@@ -35,9 +36,20 @@ fn cases() -> Vec<Case> {
     cases
 }
 
+/// An output as 87fa4c3 printed it, where each call was that of a service.
+fn printed(output: &Output) -> String {
+    let text = format!("{output:?}");
+    let (Output::Assign { call, .. } | Output::Compute { call, .. }) = output else { return text };
+    let Call::Service(inner) = &**call else { return text };
+    text.replace(&format!("{call:?}"), &format!("{inner:?}").replace("ServiceCall", "Call"))
+}
+
 fn replay(hub: &mut Hub, steps: &[Step], policies: &str) {
     for step in steps {
-        let outputs = format!("{:?}", hub.apply(step.at, &step.entry));
+        let outputs = format!(
+            "[{}]",
+            hub.apply(step.at, &step.entry).iter().map(printed).collect::<Vec<_>>().join(", ")
+        );
         let hash = blake3::hash(outputs.as_bytes());
         assert_eq!(hash.as_bytes()[..4], step.outputs, "{policies}, at {}: {outputs}", step.at);
     }

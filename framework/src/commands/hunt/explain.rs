@@ -4,9 +4,11 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Error, anyhow};
 use clap::Args;
+use seedbed_runner::batch::tables::replay_command;
+use seedbed_runner::common::shell::quoted;
 use seedbed_runner::explain::{Side, Trace, diverge, why};
 use seedbed_runner::input;
-use seedbed_runner::run::{Registry, quoted, replay_command};
+use seedbed_runner::registry::Registry;
 
 use super::Chosen;
 use crate::Cli;

@@ -7,7 +7,8 @@ use std::time::Instant;
 use anyhow::{Error, bail};
 use clap::Args;
 use seedbed_contract::ready::LINEARIZABLE;
-use seedbed_runner::run::{Point, Registry};
+use seedbed_runner::experiment::Point;
+use seedbed_runner::registry::Registry;
 use seedbed_runner::scenario::{Check, Rule};
 
 use super::{Chosen, Jobs, Strictness};

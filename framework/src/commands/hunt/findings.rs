@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
-use seedbed_runner::__private::{checks_without_cases, note_on_crashes, warning_lines};
 use seedbed_runner::hunt::{Case, Failure, Finding, Shrunk, Tally, Target};
 use seedbed_runner::signals::Signals;
 
@@ -77,7 +76,7 @@ fn details(case: &Case, failure: &Failure, changes: &[String]) -> String {
     for change in changes {
         let _ = writeln!(text, "    the hunt has changed {change}");
     }
-    if let Some(note) = note_on_crashes(case) {
+    if let Some(note) = case.note_on_crashes() {
         let _ = writeln!(text, "    {note}");
     }
     text
@@ -169,7 +168,7 @@ impl<'a> Folder<'a> {
         interrupt: &Interrupt,
     ) -> anyhow::Result<Ending> {
         let runs = tally.runs();
-        warning_lines(tally).iter().for_each(|line| eprintln!("{line}"));
+        tally.warning_lines().iter().for_each(|line| eprintln!("{line}"));
         tally.warnings().try_for_each(|text| record::warning(text))?;
         let gaps = tally.gaps(self.target);
         gaps.iter().try_for_each(|gap| print(&format!("\u{2013} {gap}\n")))?;
@@ -179,7 +178,7 @@ impl<'a> Folder<'a> {
             return Ok(Ending::NothingFound);
         }
         if findings.is_empty() {
-            let without_cases = checks_without_cases(tally, self.target);
+            let without_cases = tally.checks_without_cases(self.target);
             without_cases.iter().try_for_each(|line| print(&format!("\u{2013} {line}\n")))?;
             let failures = tally.strict_failures(self.target);
             failures.iter().try_for_each(|failure| print(&marked(&format!("\u{2717} {failure}\n"))))?;

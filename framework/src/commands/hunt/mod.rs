@@ -15,8 +15,9 @@ use anyhow::{Context, Error, bail};
 use clap::{Args, Subcommand};
 use seedbed_contract::Duration;
 use seedbed_contract::settings::{Node, Value, read};
+use seedbed_runner::experiment::{Experiment, Request, Seeds};
 use seedbed_runner::hunt::Target;
-use seedbed_runner::run::{Experiment, Registry, Request, Seeds};
+use seedbed_runner::registry::Registry;
 
 use super::{Done, assignment, program};
 

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use seedbed_contract::settings::{Value, read};
 use seedbed_runner::format::Document;
-use seedbed_runner::run::guests::GuestName;
-use seedbed_runner::run::servers::FOLDER_KEY;
+use seedbed_runner::registry::guests::GuestName;
+use seedbed_runner::registry::servers::FOLDER_KEY;
 use seedbed_runner::scenario::PolicySpec;
 
 const PROTOCOL: &str = "protocol = ";

@@ -7,9 +7,10 @@ use anyhow::{Error, ensure};
 use clap::Args;
 use rayon::prelude::*;
 use seedbed_contract::Duration;
+use seedbed_runner::experiment::{Experiment, Request};
 use seedbed_runner::explain::Side;
 use seedbed_runner::hunt::{Finding, Search, Target, shrink};
-use seedbed_runner::run::{Experiment, Registry, Request};
+use seedbed_runner::registry::Registry;
 use seedbed_sort::ColdSort;
 
 use super::duration;
@@ -123,8 +124,10 @@ impl Score {
             [&guided, &unguided].map(|all| self.median(all.iter().map(|(it, _)| it.run).collect()));
         let plain = self.plain_seeds(&target.with_generic_faults().map_err(Error::msg)?);
         let began = Instant::now();
-        let shrunk =
-            guided.first().filter(|_| !self.no_shrink).map(|(it, _)| shrink(target, &it.case, &it.failure));
+        let shrunk = guided
+            .first()
+            .filter(|_| !self.no_shrink)
+            .map(|(it, _)| shrink(target, &it.case, &it.failure, &Default::default(), &|_| ()));
         let shrink_ms = shrunk.as_ref().map(|_| began.elapsed().as_millis() as u64);
         let trace = shrunk.as_ref().and_then(|shrunk| Side::Run(shrunk.case.clone()).end().ok());
         let marked_percent = trace.map(|trace| (100.0 * trace.marked_share()).round() as u64);

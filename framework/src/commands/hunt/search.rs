@@ -6,10 +6,9 @@ use std::time::Instant;
 use anyhow::{Context, Error, ensure};
 use clap::Args;
 use seedbed_contract::{Duration, FaultKind};
-use seedbed_runner::__private::doubtful_run;
+use seedbed_runner::batch::workers::executor::Remote;
 use seedbed_runner::hunt::{Search, Target, try_crashpoints};
-use seedbed_runner::run::Registry;
-use seedbed_runner::run::executor::Remote;
+use seedbed_runner::registry::Registry;
 
 use super::findings::{Ending, Folder, Interrupt, save_other_way};
 use super::relative::for_file;
@@ -134,7 +133,7 @@ impl Hunt {
             }
         }
         search.ensure_verdict().map_err(Error::msg)?;
-        if let Some(doubtful) = doubtful_run(&search) {
+        if let Some(doubtful) = search.doubtful_run() {
             folder.save_doubtful(doubtful)?;
         }
         eprintln!("{}", speed(search.runs, began.elapsed().as_secs_f64()));

@@ -6,8 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
-use seedbed_runner::__private::{BestSoFar, shrink_showing};
-use seedbed_runner::hunt::{Case, Failure, Shrunk, Target};
+use seedbed_runner::hunt::{self, BestSoFar, Case, Failure, Shrunk, Target};
 
 use super::findings::Interrupt;
 
@@ -51,7 +50,7 @@ fn shrink_aloud(
         Mutex::new(Shown { runs: 0, last_line: began, last_case: began, lines: PRINTED_LINES_MAX + 1 });
     // Nobody may be listening.
     let say = |text: &str| _ = writeln!(std::io::stderr(), "{text}");
-    shrink_showing(target, case, failure, stop, &|best: &BestSoFar<'_>| {
+    hunt::shrink(target, case, failure, stop, &|best: &BestSoFar<'_>| {
         let mut shown = shown.lock().unwrap_or_else(PoisonError::into_inner);
         shown.runs += 1;
         let status = format!("shrinking: run {}, best so far: {best}", shown.runs);

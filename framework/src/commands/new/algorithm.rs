@@ -1,7 +1,7 @@
 //! `seedbed new --election`, `--consensus`, `--crdt` and `--sync`: an algorithm, a scenario with its rivals, a property test and a cluster file.
 
 use anyhow::{bail, ensure};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::own_crate::{self, CrateFile, Example, Package, Source};
 use super::{Language, python};

@@ -15,8 +15,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use clap::{ArgAction, Args, ValueEnum};
 use seedbed_contract::settings::nearest;
+use seedbed_runner::common::shell::quoted;
 use seedbed_runner::library::{self, Builtin, Library};
-use seedbed_runner::run::{Registry, quoted};
+use seedbed_runner::registry::Registry;
 
 use self::own_crate::Example;
 use self::textbook::Chapter;

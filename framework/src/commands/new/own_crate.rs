@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::algorithm::AlgorithmTemplate;
 use super::policy::PolicyTemplate;

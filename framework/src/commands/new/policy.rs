@@ -2,7 +2,7 @@
 
 use anyhow::{Result, bail, ensure};
 use seedbed_contract::settings::nearest;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::own_crate::{self, CrateFile, Example, Package, Source};
 use super::{Language, python};

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use seedbed_runner::run::Registry;
-use seedbed_runner::run::guests::NEEDS_WHEEL;
+use seedbed_runner::registry::Registry;
+use seedbed_runner::registry::guests::NEEDS_WHEEL;
 
 use super::algorithm::CLUSTER_FILE;
 use crate::commands::{Done, Verdict, print, program};

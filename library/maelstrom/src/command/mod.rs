@@ -12,10 +12,15 @@ use anyhow::{Context, bail, ensure};
 use clap::Subcommand;
 use seedbed_framework::Cli;
 use seedbed_framework::commands::{Commands, Done, Heading, Verdict, folder, marked, print, program};
+use seedbed_runner::batch::supervise::{Replay, replay};
+use seedbed_runner::common::remarks::unjudged;
+use seedbed_runner::common::run_failure::RunGuarantee;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::common::shell::quoted;
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
 use seedbed_runner::format::Document;
-use seedbed_runner::run::{
-    Experiment, Registry, Replay, Request, RunGuarantee, RunOutcome, Source, quoted, replay, unjudged,
-};
+use seedbed_runner::registry::Registry;
 
 use self::flags::Test;
 use crate::logs::{Logs, Shown};

@@ -1,7 +1,7 @@
 //! The figures of a test.
 
 use seedbed_contract::{Findings, Time};
-use seedbed_runner::run::RunOutcome;
+use seedbed_runner::common::run_outcome::RunOutcome;
 use seedbed_sort::ColdSort;
 
 use super::flags::Test;

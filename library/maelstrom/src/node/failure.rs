@@ -1,8 +1,8 @@
 //! Ends a run with a message that says what a program has got, and what it has said last.
 
 use seedbed_contract::NodeId;
-use seedbed_runner::run::RunGuarantee;
-use seedbed_runner::run::panics::Panic;
+use seedbed_runner::common::panics::Panic;
+use seedbed_runner::common::run_failure::RunGuarantee;
 
 use crate::process::{Fault, FaultKind};
 

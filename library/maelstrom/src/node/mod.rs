@@ -12,9 +12,9 @@ use std::sync::Arc;
 use seedbed_contract::{CommandId, Duration, NodeId, Time};
 use seedbed_library::library::{Command, Data, Event, Io, Reply};
 use seedbed_library::opaque::{Call, Instance, Notice, Oracle, Question, Request, Tree};
-use seedbed_runner::run::guests::print_to_log;
-use seedbed_runner::run::maelstrom::{Purpose, RequestId, SENDER_FIELD, SERVICE_FIELD, is_definite};
-use seedbed_runner::run::{warn, watchdog};
+use seedbed_runner::batch::watchdog;
+use seedbed_runner::common::run_context::{print_to_log, warn};
+use seedbed_runner::workload::maelstrom::{Purpose, RequestId, SENDER_FIELD, SERVICE_FIELD, is_definite};
 use serde_json::{Value, json};
 
 use self::failure::Witness;

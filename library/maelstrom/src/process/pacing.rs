@@ -7,8 +7,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use seedbed_contract::Time;
-use seedbed_runner::run::warn;
-use seedbed_runner::run::watchdog::{REAL_TIME_MAX, Usage};
+use seedbed_runner::batch::watchdog::{REAL_TIME_MAX, Usage};
+use seedbed_runner::common::run_context::warn;
 
 use super::{Fault, FaultKind};
 

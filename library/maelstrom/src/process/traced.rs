@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 use std::process::Command;
 
 use seedbed_contract::{Duration, Time};
-use seedbed_runner::run::warn;
+use seedbed_runner::common::run_context::warn;
 use seedbed_tracer::{Clocks, Failure, Limits, Output, Traced};
 
 use super::{Fault, FaultKind, Process, Ran, advice, lacks_open_files};
@@ -19,7 +19,7 @@ impl InVirtualTime {
     pub(super) fn start(command: Command, seed: u64) -> Result<Self, Fault> {
         let mut program =
             Traced::start(command, seed, Limits::default()).map_err(|failure| fault(&failure))?;
-        seedbed_tracer::__private::log_calls_of_program(&mut program, crate::syscalls::log());
+        program.log_calls(crate::syscalls::log());
         Ok(Self(program))
     }
 }

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 pub use self::client::TcpStream;
-pub use self::network::{Host, Network, detours, make_loopback_private};
+pub use self::network::{Host, Network};
 pub(crate) use self::options::{OptionKey, timeout_in};
 use self::packet::End;
 pub use self::packet::Packet;

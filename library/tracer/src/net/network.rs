@@ -36,17 +36,11 @@ impl Host {
     pub(crate) fn broadcast(&self) -> Ipv4Addr {
         self.address | !Self::NETMASK
     }
-}
 
-/// Nothing that this machine sends to a loopback address leaves it, and nothing that others send to one reaches it.
-pub const fn make_loopback_private(host: &mut Host) {
-    host.has_private_loopback = true;
-}
-
-/// What this machine has sent so far that may have gone astray.
-#[must_use]
-pub fn detours(network: &Network, machine: u32) -> Vec<Detour> {
-    network.ports().detours(machine)
+    /// Nothing that this machine sends to a loopback address leaves it, and nothing that others send to one reaches it.
+    pub const fn make_loopback_private(&mut self) {
+        self.has_private_loopback = true;
+    }
 }
 
 /// The machines of one run. Its clones are the same network.
@@ -132,6 +126,12 @@ impl Network {
             return Route::To(sender);
         }
         self.ports().all.get(&(protocol, to.port())).map_or(Route::To(sender), |port| port.route(sender, ip))
+    }
+
+    /// What this machine has sent so far that may have gone astray.
+    #[must_use]
+    pub fn detours(&self, machine: u32) -> Vec<Detour> {
+        self.ports().detours(machine)
     }
 }
 

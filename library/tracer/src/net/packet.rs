@@ -88,7 +88,7 @@ impl Packet {
     /// Its bytes for the simulated network.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut bytes = postcard::to_allocvec(&self.header).expect("a header has only numbers");
+        let mut bytes = postcard::to_vec(&self.header).expect("a header has only numbers");
         bytes.extend_from_slice(&self.payload);
         bytes
     }

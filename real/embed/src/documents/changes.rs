@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use seedbed_core_documents::replica::{Command, Replica};
 use seedbed_core_documents::store::FeedItem;
-use seedbed_runtime::host::CommandError;
+use seedbed_transport::host::CommandError;
 use serde::de::DeserializeOwned;
 
 use super::{Collection, json, successful};

@@ -11,8 +11,7 @@ use std::time::Duration;
 
 use seedbed_core_documents::Name;
 use seedbed_core_documents::replica::{Command, Replica, Reply};
-use seedbed_runtime::__private::command_transfer;
-use seedbed_runtime::host::CommandError;
+use seedbed_transport::host::CommandError;
 
 pub use self::changes::{Change, Changes};
 pub use self::collection::{Collection, Document};
@@ -96,7 +95,7 @@ async fn create(lives: &Lives, name: &Name, schema: &seedbed_core_documents::Sch
 async fn read(lives: &Lives, command: Command) -> Result<Reply, Error> {
     let mut life = lives.current().await?;
     loop {
-        match command_transfer(life.handle::<Replica>(), command.clone()).await {
+        match life.handle::<Replica>().command_transfer(command.clone()).await {
             Err(CommandError::Ended) => life = lives.after(&life).await?,
             outcome => return successful(outcome),
         }
@@ -106,7 +105,7 @@ async fn read(lives: &Lives, command: Command) -> Result<Reply, Error> {
 /// Sends a command once: a repetition could add to a counter twice.
 async fn write(lives: &Lives, command: Command) -> Result<Reply, Error> {
     let life = lives.current().await?;
-    successful(command_transfer(life.handle::<Replica>(), command).await)
+    successful(life.handle::<Replica>().command_transfer(command).await)
 }
 
 fn successful(outcome: Result<Reply, CommandError>) -> Result<Reply, Error> {

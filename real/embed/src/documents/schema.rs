@@ -12,7 +12,6 @@ use crate::Error;
 pub struct Schema {
     deletes: Deletes,
     fields: Vec<(String, FieldKind)>,
-    atomic: Vec<String>,
 }
 
 impl Schema {
@@ -40,9 +39,8 @@ impl Schema {
     /// a patch or a merge can mix its variants. A patch must then hold the whole value.
     ///
     /// The name `*` stands for every key of a map, as in `/jobs/*/state`.
-    pub fn atomic(mut self, path: &str) -> Self {
-        self.atomic.push(path.into());
-        self
+    pub fn atomic(self, path: &str) -> Self {
+        self.field(path, FieldKind::Atomic)
     }
 
     /// Keeps a document that one replica updates while another one deletes it.
@@ -60,8 +58,6 @@ impl Schema {
         for (path, kind) in &self.fields {
             fields.push((path.parse().map_err(Error::invalid)?, *kind));
         }
-        let atomic: Result<Vec<_>, _> = self.atomic.iter().map(|path| path.parse()).collect();
-        Ok(seedbed_core_documents::Schema::new(self.deletes, fields)?
-            .with_atomic(atomic.map_err(Error::invalid)?)?)
+        Ok(seedbed_core_documents::Schema::new(self.deletes, fields)?)
     }
 }

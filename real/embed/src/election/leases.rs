@@ -4,7 +4,7 @@ use std::sync::{Arc, Weak};
 
 use seedbed_core_kv::Kv;
 use seedbed_core_log::{Command, Outcome, Refusal};
-use seedbed_system_kv::__private::{Failure, Held, LockStore, Reply, Request};
+use seedbed_system_kv::{Failure, Held, LockStore, Reply, Request};
 use tokio::runtime;
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};

@@ -8,7 +8,7 @@ use std::fmt;
 use std::time::Duration;
 
 use seedbed_core_kv::Limit;
-use seedbed_system_kv::__private::{Held, Holder, Lock, LockError};
+use seedbed_system_kv::{Held, Holder, Lock, LockError};
 
 pub(crate) use self::leases::LeaseRuntime;
 use self::leases::LocalStore;

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::{Done, Verdict, assignment, print};
 use crate::deploy::certificates::{CA_FILE, is_signed_by_seedbed};
@@ -121,7 +121,7 @@ impl Up {
             return Ok(Verdict::Holds);
         }
         let fleet = Fleet::start(folders, plan.code())?;
-        if let Some(text) = seedbed_framework::__private::note_for_nodes() {
+        if let Some(text) = seedbed_framework::commands::unoptimised::note_for_nodes() {
             // The nodes say it only in their logs.
             note(text);
         }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use seedbed_runtime::__private::DiskActivity;
+use seedbed_transport::store::activity::DiskActivity;
 
 /// A disk hangs if one operation takes this long. A command has timed out by then, with the default limits.
 const HUNG_AFTER: Duration = Duration::from_secs(10);

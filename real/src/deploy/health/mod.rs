@@ -13,13 +13,12 @@ use std::time::{Duration, Instant};
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{GaugeValue, NodeId};
-use seedbed_runtime::__private::{
-    Findings, disk_activities, set_findings, take_background_errors, waiting_peers,
-};
-use seedbed_runtime::http::events::NodeSnapshot;
-use seedbed_runtime::http::verdict::Verdict;
-use seedbed_runtime::http::{Health, Stall};
-use seedbed_runtime::link::Peers;
+use seedbed_transport::background_errors::take_background_errors;
+use seedbed_transport::http::events::NodeSnapshot;
+use seedbed_transport::http::health::Findings;
+use seedbed_transport::http::verdict::Verdict;
+use seedbed_transport::http::{Health, Stall};
+use seedbed_transport::link::Peers;
 
 use self::disk::DiskWatch;
 use self::probe::Probe;
@@ -54,7 +53,7 @@ impl Monitor {
         let mut folders = Vec::new();
         for (_, service) in site.services() {
             let folder = service.data.clone().unwrap_or_default();
-            for activity in disk_activities(&service.life) {
+            for activity in service.life.disk_activities() {
                 disk.add(activity, folder.clone());
             }
             folders.push(folder);
@@ -86,7 +85,7 @@ impl Monitor {
         let others = self.health_of_others(&snapshots);
         let hung_peers: Vec<NodeId> =
             others.iter().filter(|(_, it)| it.disk_hangs).map(|(node, _)| *node).collect();
-        let waiting = waiting_peers(&self.peers);
+        let waiting = self.peers.bulk_lane_stall_times();
 
         let mut health = Health::default();
         health.disk_hangs = hung_disk.is_some();
@@ -114,7 +113,7 @@ impl Monitor {
                 leadership: self.watched[index].leadership.clone(),
                 examiner: self.watched[index].examiner,
             };
-            set_findings(&service.observed, findings);
+            service.observed.set_findings(findings);
         }
         self.log_changes(&health, hung_disk.as_deref());
         self.health = health;

@@ -11,8 +11,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use seedbed_runtime::__private::{DiskActivity, Room, note_background_error, room};
-use seedbed_runtime::store::pack;
+use seedbed_transport::background_errors::note_background_error;
+use seedbed_transport::http::health::Room;
+use seedbed_transport::http::process::room;
+use seedbed_transport::store::activity::DiskActivity;
+use seedbed_transport::store::pack;
 
 use super::TICK;
 use super::disk::DiskWatch;

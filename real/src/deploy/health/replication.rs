@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Gauge, GaugeValue, NodeId};
-use seedbed_runtime::http::Stall;
-use seedbed_runtime::http::events::NodeSnapshot;
+use seedbed_transport::http::Stall;
+use seedbed_transport::http::events::NodeSnapshot;
 
 /// Replication has stalled after this time without progress, in which no link was busy.
 const STALLED_AFTER: Duration = Duration::from_secs(20);

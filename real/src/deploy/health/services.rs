@@ -1,8 +1,8 @@
 //! What the monitor knows of each service through its [`Operations`].
 
-use seedbed_runtime::http::Health;
-use seedbed_runtime::http::events::NodeSnapshot;
-use seedbed_runtime::http::verdict::{Examiner, Leadership, Verdict};
+use seedbed_transport::http::Health;
+use seedbed_transport::http::events::NodeSnapshot;
+use seedbed_transport::http::verdict::{Examiner, Leadership, Verdict};
 use tokio::sync::watch;
 
 use super::TICK;

@@ -1,13 +1,13 @@
 //! Reports where the protocols of a sweep are not measured or judged alike.
 
-use seedbed_contract::__private::{Leadership, by_roles};
 use seedbed_contract::Metric;
+use seedbed_contract::leadership::{Leadership, by_roles};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_reports::__private::{
-    definitions_row, listed, metrics_in, model_note, no_safety_row, not_judged_row, ranked_formulas,
-    workloads_row,
-};
 use seedbed_reports::About;
+use seedbed_reports::answer::ranked_formulas;
+use seedbed_reports::fairness::{definitions_row, metrics_in, no_safety_row, not_judged_row, workloads_row};
+use seedbed_reports::model_notes::model_note;
+use seedbed_reports::ranking::listed;
 
 use super::runs::FinishedRun;
 use crate::execution::command_sample::CommandSample;
@@ -74,7 +74,7 @@ fn compared_metrics(experiment: &Experiment) -> OrderedSet<String> {
     let paired = experiment.comparisons().into_iter().map(|comparison| comparison.metric);
     let charted = charts::drawn(experiment)
         .filter(|chart| chart.only.is_empty())
-        .flat_map(|chart| chart.metrics().into_iter().map(str::to_owned));
+        .flat_map(|chart| chart.y.0.iter().map(|y| y.value.clone()));
     ranked.chain(paired).chain(charted).flat_map(|formula| metrics_in(&formula)).collect()
 }
 

@@ -212,7 +212,7 @@ fn write_and_sync(file: &mut File, records: &Receiver<Vec<u8>>, kept: &AtomicUsi
 }
 
 pub(super) fn encode_run(run: &FinishedRun) -> io::Result<Vec<u8>> {
-    let run = postcard::to_allocvec(run).map_err(io::Error::other)?;
+    let run = postcard::to_vec(run).map_err(io::Error::other)?;
     frame_record(&run, crc32c::crc32c(&run))
 }
 

@@ -3,11 +3,11 @@
 use std::fmt;
 
 use seedbed_contract::Time;
-use seedbed_reports::__private::PACKETS;
+use seedbed_contract::remarks::Remarks;
+use seedbed_reports::chart::PACKETS;
 use seedbed_reports::{self as reports, CheckRole};
 
 use super::bounds::{self, BoundOutcome};
-use crate::common::remarks::Remarks;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::{RuleViolation, RunOutcome};
 use crate::experiment::{Experiment, Point};
@@ -97,7 +97,7 @@ impl Experiment {
                 format!("{}, the longest at least {longest}", values.len()),
             ));
         }
-        let remarks = Remarks::of(&outcome.findings);
+        let remarks = &outcome.findings.remarks;
         let outcomes = check_outcomes(self, point, outcome);
         let rules = point.ready.rules();
         let violated =
@@ -108,7 +108,7 @@ impl Experiment {
         let checks = point.checks.iter().zip(outcomes).filter_map(|(check, outcome)| {
             Some(JudgedCheck { label: check.label.clone(), role: check.role?, outcome: outcome? })
         });
-        let unchecked = point.unchecked.iter().map(|unchecked| JudgedCheck {
+        let unchecked = point.scenario.unchecked.iter().map(|unchecked| JudgedCheck {
             label: unchecked.check.value.clone(),
             role: CheckRole::Unchecked,
             outcome: CheckOutcome::NotJudged("`[[unchecked]]` leaves it out".into()),
@@ -120,7 +120,7 @@ impl Experiment {
             checks: checks.chain(unchecked).chain(failure).collect(),
             uncounted: uncounted.map(|(_, check)| check.label.clone()).collect(),
             note,
-            warnings: remarks.warnings.into_iter().collect(),
+            warnings: remarks.warnings.iter().cloned().collect(),
             is_strict: self.is_strict(),
             is_stalled: outcome.failure.as_ref().is_some_and(|failure| self.is_machine_failure(failure.owed)),
         }
@@ -230,7 +230,7 @@ pub(super) fn check_outcomes(
     point: &Point,
     run: &RunOutcome,
 ) -> Vec<Option<CheckOutcome>> {
-    let Remarks { unjudged: reasons, unexercised, .. } = Remarks::of(&run.findings);
+    let Remarks { unjudged: reasons, unexercised, .. } = &run.findings.remarks;
     let is_stalled = run.failure.as_ref().is_some_and(|failure| experiment.is_machine_failure(failure.owed));
     let outcome = |index: usize, rule: &Rule| {
         let mut seen: Vec<RuleViolation> = run.broken.iter().filter(|it| it.rule == index).cloned().collect();
@@ -262,7 +262,7 @@ pub(super) fn check_outcomes(
             return CheckOutcome::Violated(seen);
         }
         let failure = run.failure.as_ref().map(|failure| failed_run_reason(failure.owed));
-        if failure.is_none() && rule.is_among(&unexercised) && !point.checks[index].is_written() {
+        if failure.is_none() && rule.is_among(unexercised) && !point.checks[index].is_written() {
             return CheckOutcome::NotExercised;
         }
         failure.or(reason).map_or(CheckOutcome::Held, CheckOutcome::NotJudged)

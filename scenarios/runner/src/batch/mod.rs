@@ -2,33 +2,33 @@
 
 pub(crate) mod bounds;
 mod check_lists;
-pub(crate) mod clock_uncertainty;
+pub mod clock_uncertainty;
 pub(crate) mod delegated_runs;
 mod fairness;
 pub(crate) mod input_usage;
-pub(crate) mod journal;
-pub(crate) mod judgement;
+pub mod journal;
+pub mod judgement;
 mod no_effect_axes;
 mod open_work;
 pub(crate) mod overlay_graphs;
-pub(crate) mod overload;
-pub(crate) mod precision;
+pub mod overload;
+pub mod precision;
 pub(crate) mod preview;
 mod requests;
 mod retention;
-pub(crate) mod reuse;
-pub(crate) mod runs;
+pub mod reuse;
+pub mod runs;
 pub(crate) mod setup;
-pub(crate) mod spot_check;
-pub(crate) mod supervise;
-pub(crate) mod tables;
+pub mod spot_check;
+pub mod supervise;
+pub mod tables;
 mod thinning;
 pub(crate) mod timeline;
 pub(crate) mod unused_parts;
-pub(crate) mod verdicts;
+pub mod verdicts;
 mod warm_up;
 pub mod watchdog;
-pub(crate) mod workers;
+pub mod workers;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -44,7 +44,6 @@ use self::runs::{FinishedRun, Runs, Shard};
 use self::timeline::Timeline;
 use crate::common::engine::Engine;
 use crate::common::monitor::{Fingerprint, FirstPart};
-use crate::common::remarks::Remarks;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::execution::no_effect::{Part, Reason, Unused};
@@ -74,18 +73,10 @@ pub struct Job {
 /// What an experiment came to.
 #[derive(Debug)]
 pub struct Results {
-    /// All tables.
+    /// All tables but those of the verdicts.
     pub tables: reports::Experiment,
     /// How many runs there were, and how many of them broke a check.
     pub tally: Tally,
-}
-
-/// What an experiment came to, with the outcomes of all its checks.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct JudgedResults {
-    /// The other tables.
-    pub results: Results,
     /// For each check, the runs in which it held, was violated, or was not judged.
     pub verdicts: reports::Verdicts,
     /// The runs that the machine has kept from ending. They count as one broken check, so that the experiment does not pass.
@@ -149,7 +140,7 @@ impl<'a> Code<'a> {
         Self {
             protocol: point.scenario.protocol.as_str(),
             of_classes: Mix::of(&point.scenario),
-            policies: point.ready.additions().policy().names().map(|name| name.value.clone()).collect(),
+            policies: point.scenario.policy.names().map(|name| name.value.clone()).collect(),
         }
     }
 }
@@ -325,7 +316,7 @@ fn finish_judged(
     }
     let mut outcomes = judgement::check_outcomes(experiment, point, &outcome);
     revise(&mut outcomes);
-    let remarks = Remarks::of(&outcome.findings);
+    let remarks = outcome.findings.remarks.clone();
     let mut without_case = Vec::new();
     let mut uncounted = Vec::new();
     for ((rule, check), judged) in point.ready.rules().iter().zip(&point.checks).zip(&outcomes) {
@@ -404,7 +395,8 @@ impl Experiment {
 }
 
 /// The rows of a run, without the outcomes of its checks.
-fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
+fn row(experiment: &Experiment, job: Job, mut outcome: RunOutcome) -> FinishedRun {
+    outcome.requests.place(job.point as u32, job.seed);
     let point = &experiment.points[job.point];
     let (index, seed) = (job.point as u32, job.seed);
     let demand = RetentionNeeds::of(experiment, job);
@@ -413,7 +405,7 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
     let recorded = RetainedData::new(experiment, point, demand, &outcome);
     let charted = recorded.cut_series.iter().filter(|name| charts::is_over_time(experiment, name));
     let findings = &outcome.findings;
-    let remarks = Remarks::of(findings);
+    let remarks = findings.remarks.clone();
     let (samples, thinned) = thinning::thinned_samples(experiment, job, findings, kept);
     FinishedRun {
         samples,
@@ -437,7 +429,7 @@ fn row(experiment: &Experiment, job: Job, outcome: RunOutcome) -> FinishedRun {
             violated: Vec::new(),
             values: experiment.columns.iter().flat_map(|column| column.values(&outcome)).collect(),
         },
-        requests: requests::request_tables(job, findings),
+        requests: outcome.requests,
         violations: Vec::new(),
         held: vec![None; point.checks.len()],
         verdicts: Vec::new(),

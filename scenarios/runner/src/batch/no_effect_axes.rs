@@ -6,7 +6,8 @@
 use std::collections::BTreeSet;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_reports::__private::{model_note, split_unit};
+use seedbed_reports::model_notes::model_note;
+use seedbed_reports::scale::split_unit;
 use seedbed_reports::{About, Formula, Value};
 
 use super::runs::{FinishedRun, value_columns};
@@ -56,7 +57,7 @@ pub(super) fn flat_chart_notes(experiment: &Experiment, runs: &[FinishedRun]) ->
         let mut flat = OrderedSet::new();
         let mut is_effect_shown = false;
         let charts = charts::drawn(experiment).filter(|chart| !chart.only.contains_key(axis));
-        for (chart, y) in charts.flat_map(|chart| chart.metrics().into_iter().map(move |y| (chart, y))) {
+        for (chart, y) in charts.flat_map(|chart| chart.y.0.iter().map(move |y| (chart, y.as_str()))) {
             let (figure, _) = split_unit(y);
             // A chart over a metric also shows an effect along its other direction.
             let along = chart.x.as_ref().map(|x| split_unit(x).0).filter(|x| figures.is_metric(x));

@@ -14,7 +14,7 @@ pub(super) fn unfinished_work_advice(experiment: &Experiment, runs: &[FinishedRu
 fn advice_for_run(run: &FinishedRun, point: &Point, columns: &[String]) -> Option<&'static str> {
     let scenario = &point.scenario;
     // With `run.end_when`, a separate warning covers this.
-    if scenario.workload.is_empty() || point.ready.additions().end_when.is_some() {
+    if scenario.workload.is_empty() || scenario.run.end_when.is_some() {
         return None;
     }
     let count =

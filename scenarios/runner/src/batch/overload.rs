@@ -1,7 +1,6 @@
 //! Handles the bounds on metrics in a real run whose machine was overloaded.
 
 use super::bounds::{self, BoundOutcome};
-use crate::common::remarks::Remarks;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::experiment::{Experiment, Point};
@@ -11,7 +10,7 @@ use crate::scenario::Rule;
 /// a bound that compares points, which would blame another run.
 #[must_use]
 pub fn void_if_overloaded(experiment: &Experiment, point: &Point, mut outcome: RunOutcome) -> RunOutcome {
-    let Some(message) = Remarks::of(&outcome.findings).overload else { return outcome };
+    let Some(message) = outcome.findings.remarks.overload.clone() else { return outcome };
     let mut rules = point.ready.rules().iter().zip(&point.checks).filter(|(_, check)| check.role.is_some());
     let is_in_doubt = rules.any(|(rule, _)| match rule {
         Rule::Metric(bound) => {

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use seedbed_reports::__private::rank_interval;
+use seedbed_reports::stats::pool::rank_interval;
 use seedbed_reports::stats::{Interval, Pool, unseen_share};
 
 use super::runs::Runs;

@@ -1,7 +1,7 @@
 //! Marks the results of `--quick` as a preview, and gives the command for the full experiment.
 
-use seedbed_reports::__private::Preview;
 use seedbed_reports::About;
+use seedbed_reports::preview::Preview;
 
 use crate::common::engine::Engine;
 use crate::common::shell::{quoted, quoted_assignment};
@@ -13,7 +13,7 @@ const REPORT_ONLY_KEYS: [&str; 2] = ["question", "chart"];
 
 /// The rows of `about.csv` that mark a preview. `None` unless `--quick` has set something.
 pub(super) fn preview_rows(experiment: &Experiment, program: &str) -> Option<[About; 2]> {
-    let whole_command = format!("{program} {}", full_run_arguments(experiment)?);
+    let whole_command = format!("{program} {}", experiment.full_run_arguments()?);
     Some(Preview { changes: &quick_overrides(experiment).join(", "), whole_command: &whole_command }.rows())
 }
 
@@ -33,24 +33,26 @@ fn quick_overrides(experiment: &Experiment) -> Vec<String> {
     changes
 }
 
-/// The command-line arguments that run the full experiment. `None` unless this is a `--quick` preview.
-#[must_use]
-pub fn full_run_arguments(experiment: &Experiment) -> Option<String> {
-    if quick_overrides(experiment).is_empty() {
-        return None;
-    }
-    // The copy in a result folder would apply `--quick` again.
-    let file = experiment.copy_of.as_ref().unwrap_or(&experiment.path);
-    let mut arguments = format!("run {}", quoted(&file.display().to_string()));
-    if experiment.request.engine == Engine::Real {
-        arguments += " --engine real";
-    }
-    for (key, value) in &experiment.request.sets {
-        if top_key(key) != "quick" {
-            arguments += &format!(" --set {}", quoted_assignment(key, value));
+impl Experiment {
+    /// The command-line arguments that run the full experiment. `None` unless this is a `--quick` preview.
+    #[must_use]
+    pub fn full_run_arguments(&self) -> Option<String> {
+        if quick_overrides(self).is_empty() {
+            return None;
         }
+        // The copy in a result folder would apply `--quick` again.
+        let file = self.copy_of.as_ref().unwrap_or(&self.path);
+        let mut arguments = format!("run {}", quoted(&file.display().to_string()));
+        if self.request.engine == Engine::Real {
+            arguments += " --engine real";
+        }
+        for (key, value) in &self.request.sets {
+            if top_key(key) != "quick" {
+                arguments += &format!(" --set {}", quoted_assignment(key, value));
+            }
+        }
+        Some(arguments)
     }
-    Some(arguments)
 }
 
 fn top_key(path: &str) -> &str {

@@ -1,11 +1,9 @@
 //! Decides which runs keep their requests for charts over time.
 
-use seedbed_contract::Findings;
-use seedbed_reports::__private::{RequestTables, shows_requests};
+use seedbed_reports::requests::shows_requests;
 use serde::{Deserialize, Deserializer};
 
 use super::Job;
-use crate::common::hidden_metrics;
 use crate::common::monitor::RequestDetail;
 use crate::experiment::{Experiment, Point};
 use crate::scenario::ChartSpec;
@@ -33,12 +31,6 @@ fn is_shown_in_chart(chart: &ChartSpec, points: &[Point], point: usize) -> bool 
         chart.selects(&other.labels) && labels.all(|label| other.labels.contains(label))
     };
     shows_requests(&chart.chart()) && points.iter().position(shares_place) == Some(point)
-}
-
-pub(super) fn request_tables(job: Job, findings: &Findings) -> RequestTables {
-    let mut tables = hidden_metrics::requests(findings);
-    tables.place(job.point as u32, job.seed);
-    tables
 }
 
 /// Deserialises a trailing field, or returns its default: in the journal of an earlier release, a record ends before that field.

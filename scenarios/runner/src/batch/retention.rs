@@ -1,6 +1,8 @@
 //! Tracks how much of a run's data an experiment retains, and whether that is enough to reuse the run in another experiment.
 
 use seedbed_contract::ordered::OrderedSet;
+use seedbed_contract::remarks::Remarks;
+use seedbed_reports::requests::RequestTables;
 use serde::{Deserialize, Serialize};
 
 use super::{Job, ROWS_ALL_MAX, ROWS_MAX, is_repeated, requests, samples_max, thinning};
@@ -91,7 +93,11 @@ impl RetainedData {
         };
         let names = sampled.map(|(name, _)| name).chain(findings.numbers.keys()).chain(findings.words.keys());
         let is_listed = |name: &str| experiment.columns.iter().any(|column| column.metric().name == name);
-        let unlisted = names.filter(|name| !is_listed(name)).map(|name| (*name).to_owned()).collect();
+        let mut unlisted: OrderedSet<String> =
+            names.filter(|name| !is_listed(name)).map(|name| (*name).to_owned()).collect();
+        // Journals list these two parts of an outcome as if they were metrics. No column can have such a name.
+        unlisted.extend((findings.remarks != Remarks::default()).then(|| "remarks of the run".into()));
+        unlisted.extend((outcome.requests != RequestTables::default()).then(|| "requests of the run".into()));
         Self { demand, sizes, unlisted, cut_series: thinning::truncated_series(findings) }
     }
 

@@ -7,14 +7,14 @@ use std::io;
 use std::path::Path;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_reports::__private::{RequestChart, shows_requests};
+use seedbed_reports::requests::{RequestChart, shows_requests};
 use seedbed_reports::{Role, Value};
 use serde::{Deserialize, Serialize};
 
 use super::journal::{Journal, JournalContent};
 use super::retention::RetentionNeeds;
 use super::runs::{FinishedRun, Runs};
-use super::workers::dependencies::{Dependencies, dependencies_of};
+use super::workers::dependencies::Dependencies;
 use super::workers::observation::Observation;
 use super::{Job, journal, tables, thinning};
 use crate::common::description::Nature;
@@ -75,9 +75,9 @@ struct CachedPoint {
 
 impl CachedPoint {
     fn of(point: &Point) -> Self {
-        let additions = point.ready.additions();
-        let latencies = additions.latencies.into_iter().map(|part| part.metric);
-        let parts = latencies.chain(additions.splits.into_iter().map(|split| split.metric)).collect();
+        let measurements = point.ready.measurements();
+        let latencies = measurements.latencies.into_iter().map(|part| part.metric);
+        let parts = latencies.chain(measurements.splits.into_iter().map(|split| split.metric)).collect();
         Self { labels: point.labels.clone(), keys: point.fingerprint.clone(), parts }
     }
 }
@@ -107,14 +107,16 @@ impl ScenarioSummary {
     }
 }
 
-/// The reason why the runs of an experiment can never be reused. `None` if they can.
-#[must_use]
-pub fn why_never_reused(experiment: &Experiment) -> Option<&'static str> {
-    if experiment.request.engine == Engine::Real {
-        return Some("runs of the real engine are never reused");
+impl Experiment {
+    /// The reason why the runs of an experiment can never be reused. `None` if they can.
+    #[must_use]
+    pub fn why_never_reused(&self) -> Option<&'static str> {
+        if self.request.engine == Engine::Real {
+            return Some("runs of the real engine are never reused");
+        }
+        let has_programs = self.points.iter().any(|point| point.ready.nature() != Nature::Values);
+        has_programs.then_some("runs of programs and servers are never reused")
     }
-    let has_programs = experiment.points.iter().any(|point| point.ready.nature() != Nature::Values);
-    has_programs.then_some("runs of programs and servers are never reused")
 }
 
 impl CachedRuns {
@@ -124,8 +126,8 @@ impl CachedRuns {
     /// If `to` fails.
     pub fn encode(experiment: &Experiment, runs: &mut Runs, to: &mut dyn io::Write) -> io::Result<()> {
         runs.trim_to_limits(experiment);
-        let head = (ScenarioSummary::of(experiment), dependencies_of(experiment).data_files);
-        to.write_all(&postcard::to_allocvec(&head).map_err(io::Error::other)?)?;
+        let head = (ScenarioSummary::of(experiment), experiment.dependencies().data_files);
+        to.write_all(&postcard::to_vec(&head).map_err(io::Error::other)?)?;
         runs.iter().try_for_each(|run| to.write_all(&journal::encode_run(run)?))
     }
 
@@ -312,7 +314,7 @@ pub fn dependencies_in_journal(bytes: &[u8]) -> Dependencies {
 }
 
 fn encode_note(note: &impl Serialize) -> Vec<u8> {
-    postcard::to_allocvec(note).expect("a note holds only plain values, and paths that are texts")
+    postcard::to_vec(note).expect("a note holds only plain values, and paths that are texts")
 }
 
 fn changed_message(what: &str) -> String {

@@ -1,14 +1,16 @@
 //! Finished runs: of this command, of an earlier one that was interrupted, or of folders from several machines.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_reports::__private::{RequestTables, RunValues, Thinned, requests_of, thinned_of};
+use seedbed_reports::requests::RequestTables;
+use seedbed_reports::samples::RunValues;
+use seedbed_reports::thinning::Thinned;
 use seedbed_reports::{self as reports, CheckRole};
 use serde::{Deserialize, Serialize};
 
 use super::check_lists::is_listed;
 use super::retention::{RetainedData, RetentionNeeds};
 use super::workers::observation::SideEffect;
-use super::{Job, JudgedResults, Results, requests, tables};
+use super::{Job, Results, requests, tables};
 use crate::common::run_failure::RunGuarantee;
 use crate::experiment::Experiment;
 use crate::experiment::named_check::NamedCheck;
@@ -67,13 +69,13 @@ impl Shard {
     pub const WHOLE: Self = Self { index: 0, count: 1 };
 }
 
-/// The note of the first run that idle timers have made slow.
-#[must_use]
-pub fn note_on_idle_timers(runs: &Runs) -> Option<String> {
-    runs.0.values().find_map(|run| run.idle_timers.clone())
-}
-
 impl Runs {
+    /// The note of the first run that idle timers have made slow.
+    #[must_use]
+    pub fn note_on_idle_timers(&self) -> Option<String> {
+        self.0.values().find_map(|run| run.idle_timers.clone())
+    }
+
     /// The number of runs.
     #[must_use]
     pub fn len(&self) -> usize {
@@ -128,12 +130,6 @@ impl Runs {
         own.filter(|job| !self.0.contains_key(&(job.point as u32, job.seed))).collect()
     }
 
-    /// Builds the experiment's result tables from these runs.
-    #[must_use]
-    pub fn results(self, experiment: &Experiment) -> Results {
-        self.judged_results(experiment).results
-    }
-
     /// Drops the runs that the host machine could not finish, so that they count as missing.
     pub fn forget_stalled(&mut self, experiment: &Experiment) {
         self.0.retain(|_, run| !run.is_stalled(experiment));
@@ -141,7 +137,7 @@ impl Runs {
 
     /// Builds the experiment's result tables and verdict tables from these runs.
     #[must_use]
-    pub fn judged_results(mut self, experiment: &Experiment) -> JudgedResults {
+    pub fn results(mut self, experiment: &Experiment) -> Results {
         self.trim_to_limits(experiment);
         tables::assemble(experiment, self.into_runs())
     }
@@ -170,15 +166,7 @@ impl Runs {
     ///
     /// # Errors
     /// If the folder has a point that the experiment does not have.
-    pub fn of_tables(tables: &reports::Experiment, experiment: &Experiment) -> Result<Self, String> {
-        Self::of_judged_tables(tables, &reports::Verdicts::default(), experiment)
-    }
-
-    /// Reads runs like [`of_tables`](Self::of_tables), together with the messages of the folder's verdicts.
-    ///
-    /// # Errors
-    /// If the folder has a point that the experiment does not have.
-    pub fn of_judged_tables(
+    pub fn of_tables(
         tables: &reports::Experiment,
         verdicts: &reports::Verdicts,
         experiment: &Experiment,
@@ -201,7 +189,7 @@ impl Runs {
         let not_judged = free_name(NOT_JUDGED, &experiment.columns);
         let not_exercised = free_name(NOT_EXERCISED, &experiment.columns);
         let also_violated = free_name(ALSO_VIOLATED, &experiment.columns);
-        let mut requests = requests_of(verdicts).by_run();
+        let mut requests = tables.requests.by_run();
         let mut renamed = OrderedMap::new();
         for run in &tables.runs {
             let keys: Vec<&str> = run.keys.iter().map(String::as_str).collect();
@@ -301,7 +289,7 @@ impl Runs {
                 run.verdicts.push(row);
             }
         }
-        for row in thinned_of(verdicts) {
+        for row in &tables.thinned {
             if let Some(run) = renamed.get(&row.point).and_then(|point| runs.0.get_mut(&(*point, row.seed))) {
                 let mut row = row.clone();
                 row.point = run.run.point;

@@ -32,14 +32,21 @@ pub(crate) fn setup_rows(experiment: &Experiment) -> Vec<About> {
     let further = [
         ("cluster", describe_section(points, &["nodes"], |scenario| Some(&scenario.cluster))),
         ("classes", describe_classes(points)),
-        ("network", describe_section(points, &[], |scenario| Some(&scenario.network))),
+        ("network", describe_section(points, &["retransmit"], |scenario| Some(&scenario.network))),
         ("overlay", describe_section(points, &[], |scenario| scenario.overlay.as_ref())),
         ("disks", describe_section(points, &[], |scenario| Some(&scenario.disk))),
         ("clocks", describe_section(points, &[], |scenario| Some(&scenario.clocks))),
         ("CPUs", describe_section(points, &[], |scenario| Some(&scenario.cpu))),
-        ("workload", describe_section(points, &[], |scenario| scenario.workload.first())),
+        ("workload", describe_section(points, &["repeat_writes"], |scenario| scenario.workload.first())),
         ("maelstrom", describe_section(points, &[], |scenario| scenario.maelstrom.as_ref())),
-        ("run", describe_section(points, &["duration", "heal", "seeds"], |scenario| Some(&scenario.run))),
+        (
+            "run",
+            describe_section(
+                points,
+                &["duration", "heal", "seeds", "end_when", "step_limit", "upgrade"],
+                |scenario| Some(&scenario.run),
+            ),
+        ),
     ];
     let is_shown = |(section, text): &&(&str, String)| match *section {
         "network" | "disks" if experiment.machines.is_some() => false,
@@ -69,7 +76,7 @@ pub(crate) fn setup_rows(experiment: &Experiment) -> Vec<About> {
     };
     add(time, distinct_values(points, describe_duration));
     let conditions: OrderedSet<String> =
-        points.iter().filter_map(|point| point.ready.additions().end_when).collect();
+        points.iter().filter_map(|point| Some(point.scenario.run.end_when.clone()?.value)).collect();
     if !conditions.is_empty() {
         add("a run ends earlier when", Vec::from_iter(conditions).join(" / "));
     }
@@ -302,7 +309,7 @@ fn policy_parameter_rows(experiment: &Experiment, protocol: &str) -> Vec<Paramet
         key.is_set |= is_set;
     };
     for point in experiment.points.iter().filter(|point| point.scenario.protocol.as_str() == protocol) {
-        let written = point.ready.additions().policy();
+        let written = &point.scenario.policy;
         for Identity { kind, name, version, params, .. } in point.ready.policies().identities() {
             add(format!("policy.{kind}"), format!("{name}, version {version}"), true);
             let Value::Table(params) = Value::from(params) else { continue };

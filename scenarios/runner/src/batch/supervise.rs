@@ -57,7 +57,7 @@ pub fn describe_hangs_with(describe: fn() -> Option<String>) {
 }
 
 fn step_limit_of(ready: &dyn Ready) -> Option<Duration> {
-    ready.additions().step_limit.map(|limit| Duration::from_nanos(limit.as_nanos()))
+    ready.step_limit().map(|limit| Duration::from_nanos(limit.as_nanos()))
 }
 
 fn step_limit_message(ready: &dyn Ready) -> String {
@@ -263,6 +263,10 @@ pub struct Replay {
     pub audit: bool,
     /// The writer of the event log, which gets one line for each event.
     pub log: Option<Box<dyn Write + Send>>,
+    /// The folder for the raw tables of the run.
+    pub raw: Option<RawFolder>,
+    /// Adds the system calls to the event log.
+    pub syscalls: Option<SyscallLog>,
 }
 
 impl std::fmt::Debug for Replay {
@@ -276,20 +280,9 @@ impl std::fmt::Debug for Replay {
 
 /// Runs one point with one seed, and says whether the log could be written. If a step hangs, the log is complete up to that step.
 pub fn replay(point: &Point, seed: u64, how: Replay) -> (RunOutcome, io::Result<()>) {
-    replay_with_tables(point, seed, how, None, None)
-}
-
-/// Does what [`replay`] does, and writes the raw tables of the run. With `syscalls`, its log also has the system calls.
-pub fn replay_with_tables(
-    point: &Point,
-    seed: u64,
-    how: Replay,
-    raw: Option<RawFolder>,
-    syscalls: Option<SyscallLog>,
-) -> (RunOutcome, io::Result<()>) {
     let monitor = Arc::new(Monitor::default());
     let (ready, own_monitor) = (Arc::clone(&point.ready), Arc::clone(&monitor));
-    let Replay { faults, audit, log } = how;
+    let Replay { faults, audit, log, raw, syscalls } = how;
     let log = log.map(|log| SharedLog { out: Arc::new(Mutex::new(log)), monitor: Arc::clone(&monitor) });
     let (own_log, own_faults) = (log.clone(), faults.clone());
     let result = run_supervised(&*point.ready, &monitor, TimeLimit::EachStep, move || {

@@ -1,18 +1,17 @@
 //! The tables of a run folder, from what all runs came to.
 
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_reports::__private::{
-    ALL_RUNS, advice_on_open_work, folder_commands, inapplicable_row, label_prefix_row, model_note,
-    requests_of_mut, thinned_of_mut,
-};
+use seedbed_reports::checks::inapplicable_row;
+use seedbed_reports::latex::label_prefix_row;
+use seedbed_reports::model_notes::{advice_on_open_work, model_note};
+use seedbed_reports::preview::ALL_RUNS;
+use seedbed_reports::reproduce::folder_commands;
 use seedbed_reports::{self as reports, CheckRole, CheckVerdict, Section, Verdicts};
 
 use super::runs::{FinishedRun, value_columns};
 use super::setup::{parameter_rows, protocols, setup_rows};
 use super::unused_parts::{drop_no_match_warnings_if_ever_matched, no_effect_warnings};
-use super::{
-    JudgedResults, Results, Tally, bounds, input_usage, open_work, overlay_graphs, preview, verdicts,
-};
+use super::{Results, Tally, bounds, input_usage, open_work, overlay_graphs, preview, verdicts};
 use crate::common::engine::Engine;
 use crate::common::run_failure::RunGuarantee;
 use crate::common::shell::{quoted, quoted_assignment};
@@ -27,11 +26,11 @@ use crate::scenario::ChartSpec;
 /// The maximum number of violations that are listed; all are counted.
 const VIOLATIONS_MAX: usize = 1_000;
 
-pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> JudgedResults {
+pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> Results {
     bounds::judge_across_points(experiment, &mut rows);
     verdicts::fill_check_columns(experiment, &mut rows);
     drop_no_match_warnings_if_ever_matched(experiment, &mut rows);
-    let mut verdicts = verdicts::count_verdicts(experiment, &rows);
+    let verdicts = verdicts::count_verdicts(experiment, &rows);
     let strict_failure = verdicts::strict_failure(experiment, &rows, &verdicts);
     let stalled_runs = rows.iter().filter(|row| row.is_stalled(experiment)).count();
     let mut tables = reports::Experiment {
@@ -62,14 +61,14 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
         tally.broken_runs += usize::from(!row.run.violated.is_empty());
         tables.runs.push(row.run);
         tables.samples.extend(row.samples);
-        thinned_of_mut(&mut verdicts).extend(row.thinned);
+        tables.thinned.extend(row.thinned);
         tables.spans.extend(row.spans);
         tables.bars.extend(row.bars);
         tables.bar_nodes.extend(row.bar_nodes);
         tables.series.extend(row.series);
         tables.faults.extend(row.faults);
         tables.violations.extend(row.violations);
-        requests_of_mut(&mut verdicts).append(row.requests);
+        tables.requests.append(row.requests);
     }
     tables.violations.truncate(VIOLATIONS_MAX);
     expected(experiment, &mut tables);
@@ -81,7 +80,7 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> J
     }
     tally.broken_checks =
         tables.checks.iter().filter(|check| check.is_unexpected()).count() + usize::from(stalled_runs > 0);
-    JudgedResults { results: Results { tables, tally }, verdicts, stalled_runs }
+    Results { tables, tally, verdicts, stalled_runs }
 }
 
 /// The axes of the sweep, as columns.
@@ -436,7 +435,7 @@ fn about(experiment: &Experiment) -> Vec<reports::About> {
         .then(|| format!("{name} replay {COPY} --seed {}{axes} --log -", seeds.start));
     rows.extend(folder_commands(format!("{name} run {COPY}"), one_run));
     rows.extend(preview::preview_rows(experiment, &path).into_iter().flatten());
-    rows.extend(label_prefix_row(&experiment.label_prefix));
+    rows.extend(label_prefix_row(&experiment.scenario().label_prefix));
     rows.extend(inapplicable_row(&experiment.inapplicable_checks));
     // These change no figure.
     let is_change = |(key, _): &&Set| !["strict", "label_prefix"].contains(&key.as_str());

@@ -2,7 +2,8 @@
 
 use seedbed_contract::Findings;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_reports::__private::{RunValues, Thinned, gather, thin};
+use seedbed_reports::samples::{RunValues, gather};
+use seedbed_reports::thinning::{Thinned, thin};
 use seedbed_reports::{Sample, Series};
 
 use super::Job;

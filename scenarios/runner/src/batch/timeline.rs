@@ -208,14 +208,7 @@ fn meaning(action: &Action) -> (Option<OpenFault>, Option<OpenFault>) {
         Action::Misbehave { number, node, .. } => (Some(OpenFault::Misbehaviour(number, node)), None),
         Action::Behave { number, node } => (None, Some(OpenFault::Misbehaviour(number, node))),
         Action::Leave { node, .. } => (Some(OpenFault::Left(node)), None),
-        Action::Join { .. }
-        | Action::Byzantine { .. }
-        | Action::Twin { .. }
-        | Action::Forget { .. }
-        | Action::DiskStall { .. }
-        | Action::DiskError { .. }
-        | Action::DiskRot { .. }
-        | Action::ClockJump { .. } => (None, None),
+        _ => (None, None),
     }
 }
 

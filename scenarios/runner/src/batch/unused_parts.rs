@@ -212,7 +212,7 @@ fn describe_points(points: &[&Point]) -> String {
 
 fn describe_reason(part: Part, reason: Reason, point: &Point) -> String {
     let run = &point.scenario.run;
-    let ends_early = point.ready.additions().end_when.is_some();
+    let ends_early = run.end_when.is_some();
     match (part, reason) {
         (Part::Workload(_), Reason::NotDue) => "its clients sent no command".into(),
         (Part::Command(_), Reason::NotDue) => format!("the run ends at {}", run.duration + run.heal),

@@ -134,7 +134,7 @@ pub(crate) fn count_verdicts(experiment: &Experiment, runs: &[FinishedRun]) -> V
                 *row.operations.get_or_insert(0) += *count as u64;
             }
         }
-        for unchecked in &point.unchecked {
+        for unchecked in &point.scenario.unchecked {
             let row = verdict_row(&mut verdicts, &unchecked.check, CheckRole::Unchecked, "");
             row.not_judged += 1;
             row.reason.clone_from(&unchecked.reason);

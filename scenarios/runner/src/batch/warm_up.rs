@@ -1,8 +1,9 @@
 //! Names the figures that include the warm-up.
 
-use seedbed_contract::__private::Leadership;
+use seedbed_contract::leadership::Leadership;
 use seedbed_contract::ordered::OrderedSet;
-use seedbed_reports::__private::{listed, model_note};
+use seedbed_reports::model_notes::model_note;
+use seedbed_reports::ranking::listed;
 use seedbed_reports::{About, Value};
 
 use super::runs::{FinishedRun, value_columns};

@@ -3,10 +3,11 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::{all_checks, read_generator, workload_shape};
+use seedbed_contract::declarations::all_checks;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::policy::Policies;
 use seedbed_contract::settings::{self, Node, Problems, Setting, Shape};
+use seedbed_contract::workload_keys::{read_generator, workload_shape};
 use seedbed_contract::{Check, Declarations, Directions, FaultKind, Metric, NodeId, Subject};
 
 use crate::common::program_event::ProgramEvent;
@@ -184,7 +185,7 @@ impl Nature {
 
 /// The description of a protocol that has a type of its own.
 #[derive(Clone, Copy, Debug)]
-pub struct OfType;
+pub(crate) struct OfType;
 
 impl<P: Subject> Description<P> for OfType {}
 

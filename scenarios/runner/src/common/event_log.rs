@@ -13,8 +13,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use seedbed_contract::{CommandId, EffectOf, InputOf, Life, NodeId, Subject, Time};
-use seedbed_sim::__private::WithKind;
 use seedbed_sim::fault::Action;
+use seedbed_sim::network::{Labelled, label_of};
 use seedbed_sim::{Down, Watch, World};
 
 use super::run_context::{ContextGuard, RunContext, Unlogged};
@@ -89,7 +89,7 @@ pub(crate) struct Logger<'a> {
     /// The time and the node of the last step.
     last_step: (Time, Option<NodeId>),
     /// That of the next message.
-    true_kind: Option<&'static str>,
+    label: Option<&'static str>,
     unlogged: Rc<RefCell<Unlogged>>,
     _context: ContextGuard,
 }
@@ -111,7 +111,7 @@ impl<'a> Logger<'a> {
             log,
             text: String::new(),
             last_step: (Time::ZERO, None),
-            true_kind: None,
+            label: None,
             unlogged,
             _context: context,
         }
@@ -171,16 +171,16 @@ impl<P: Subject> Watch<P> for Logger<'_> {
     fn stepped(&mut self, _: &World<P>, _: NodeId, _: &VecDeque<EffectOf<P>>) {
         self.write_printed();
     }
-    fn true_kind(&mut self, kind: &'static str) {
-        self.true_kind = Some(kind);
+    fn next_message(&mut self, message: &P::Message, from: NodeId, blob: Option<&seedbed_contract::Blob>) {
+        self.label = label_of(message, from, blob);
     }
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, ordinal: u64, message: &P::Message) {
-        let message = WithKind(self.true_kind.take(), message);
+        let message = Labelled(self.label.take(), message);
         let (step, nth) = (ordinal >> 24, ordinal & 0xff_ffff);
         self.write(world.now(), Some(from), "send", Some(to), format_args!("{message:?} #{step}.{nth}"));
     }
     fn delivered(&mut self, world: &World<P>, from: NodeId, to: NodeId, message: &P::Message) {
-        let message = WithKind(self.true_kind.take(), message);
+        let message = Labelled(self.label.take(), message);
         self.write(world.now(), Some(to), "receive", Some(from), format_args!("{message:?}"));
     }
     fn dropped(&mut self, world: &World<P>, from: NodeId, to: NodeId, why: seedbed_sim::Drop) {

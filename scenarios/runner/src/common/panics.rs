@@ -13,9 +13,6 @@ use super::run_failure::RunGuarantee;
 
 /// What a panic says to end a run on purpose.
 pub(super) const ON_PURPOSE: &str = "the run is to end here";
-/// Begins the words for [`resume`] if somebody has ended a step that would not return. The run then violates `no-hang`.
-/// New code uses [`Panic::violating`].
-pub const INTERRUPTED: &str = "\0interrupted";
 /// The functions of these crates are not the user's code. The built-in protocols are, for those who work on them.
 const FRAMEWORK: [&str; 11] = [
     "seedbed_settings::",
@@ -24,7 +21,7 @@ const FRAMEWORK: [&str; 11] = [
     "seedbed_sim::",
     "seedbed_runner::",
     "seedbed_framework::",
-    "seedbed_runtime::",
+    "seedbed_transport::",
     "seedbed_real::",
     "seedbed_library::",
     "seedbed_isolate::",
@@ -88,22 +85,6 @@ impl Panic {
             _ => Self { owed: RunGuarantee::NoPanic, message: failure.to_string(), place: failure.place },
         }
     }
-
-    /// Reads the text that released programs give to [`resume`].
-    fn of_words(words: &str) -> Self {
-        match words.strip_prefix(INTERRUPTED) {
-            Some(message) => Self::new(message).violating(RunGuarantee::NoHang),
-            None => Self::new(words).at(words.rsplit(", at ").next().unwrap_or_default()),
-        }
-    }
-
-    fn into_words(self) -> String {
-        if self.owed == RunGuarantee::NoHang {
-            format!("{INTERRUPTED}{}", self.message)
-        } else {
-            self.message
-        }
-    }
 }
 
 /// Does something. It returns a panic instead of printing it, so that it is reported with the run, and not in the midst of a
@@ -138,20 +119,7 @@ pub fn catch_even_if_handled(act: impl FnOnce()) -> Result<(), Panic> {
 /// # Errors
 /// The words of the panic.
 pub fn caught<T>(act: impl FnOnce() -> T) -> Result<T, String> {
-    catch(act).map_err(Panic::into_words)
-}
-
-/// [`catch_even_if_handled`] for a caller that needs only a text.
-///
-/// # Errors
-/// The words of the first panic.
-pub fn caught_even_if_handled(act: impl FnOnce()) -> Result<(), String> {
-    catch_even_if_handled(act).map_err(Panic::into_words)
-}
-
-/// Continues a panic of which only the text is known. It must guess the place, so prefer [`Panic::raise`].
-pub fn resume(words: String) -> ! {
-    Panic::of_words(&words).raise()
+    catch(act).map_err(|panic| panic.message)
 }
 
 /// From now on, the first panic that is caught in any thread leaves its backtrace for [`take_backtrace`].
@@ -258,7 +226,7 @@ fn frames(backtrace: &str) -> Vec<Frame> {
 
 fn show(frames: &[Frame]) -> String {
     let is_engine = |frame: &&Frame| {
-        ["seedbed_sim::world", "seedbed_runner::run::panics"].iter().any(|it| frame.function.contains(it))
+        ["seedbed_sim::world", "seedbed_runner::common::panics"].iter().any(|it| frame.function.contains(it))
     };
     // The panic itself may be in the engine.
     let shown = frames.iter().take_while(|frame| !is_engine(frame)).count();
@@ -282,25 +250,18 @@ mod tests {
     }
 
     #[test]
-    fn a_handled_panic_counts_only_on_request_and_a_resumed_one_keeps_its_words() {
+    fn a_handled_panic_counts_only_on_request() {
         let handle = || drop(catch_unwind(|| panic!("in a task")));
         assert_eq!(caught(handle), Ok(()));
         assert!(caught(|| panic!("the next one")).unwrap_err().starts_with("the next one"));
-        let words = caught_even_if_handled(handle).unwrap_err();
+        let words = catch_even_if_handled(handle).unwrap_err().message;
         assert!(words.starts_with("in a task, at "), "{words}");
-        assert_eq!(caught(|| resume(words.clone())), Err::<(), _>(words));
     }
 
     #[test]
     fn a_raised_panic_keeps_its_fields_whatever_its_message_says() {
         let panic = Panic::new("late, at noon").at("main.py:3").violating(RunGuarantee::Machine);
         assert_eq!(catch(|| panic.clone().raise()), Err::<(), _>(panic));
-    }
-
-    #[test]
-    fn the_released_text_for_a_hang_still_means_a_hang() {
-        let hang = Panic::new("stuck").violating(RunGuarantee::NoHang);
-        assert_eq!(catch(|| resume(format!("{INTERRUPTED}stuck"))), Err::<(), _>(hang));
     }
 
     #[test]
@@ -318,7 +279,7 @@ mod tests {
 
     #[test]
     fn the_users_frame_is_the_innermost_one_outside_dependencies_and_seedbed() {
-        let text = "   0: seedbed_runner::run::panics::note\n   1: __rustc::rust_begin_unwind\n   2: raft::log::commit\n      \
+        let text = "   0: seedbed_runner::common::panics::note\n   1: __rustc::rust_begin_unwind\n   2: raft::log::commit\n      \
                     at /home/a/.cargo/registry/src/x/raft-0.6.0/src/log.rs:1:1\n   3: <seedbed_library::Io>::agree\n      \
                     at /a/seedbed/library/src/io.rs:2:2\n   4: glue::step\n      at ./src/glue.rs:3:3\n   5: glue::main\n      \
                     at ./src/main.rs:4:4\n";

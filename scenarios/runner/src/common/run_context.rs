@@ -1,4 +1,4 @@
-//! What code inside a run can reach without an argument. The signatures between a command and a step are frozen, so the context
+//! What code inside a run can reach without an argument. A step gets only what the contract gives every protocol, so the context
 //! belongs to the thread.
 //!
 //! Contexts nest: an inner one has the settings of the outer one, and its own output. The nodes of the real engine have threads

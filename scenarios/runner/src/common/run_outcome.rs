@@ -1,6 +1,7 @@
 //! The result of one run.
 
 use seedbed_contract::{Findings, Time};
+use seedbed_reports::requests::RequestTables;
 use seedbed_sim::fault::Timed;
 
 use super::run_failure::RunFailure;
@@ -12,6 +13,8 @@ pub struct RunOutcome {
     pub digest: Option<u64>,
     /// Metrics, samples, timeline and violations.
     pub findings: Findings,
+    /// What became of the requests of its clients.
+    pub requests: RequestTables,
     /// Broken rules: the index of the rule, when, and what was seen.
     pub broken: Vec<RuleViolation>,
     /// The faults that struck.

@@ -7,6 +7,7 @@ use super::trial::BranchEnd;
 use crate::common::panics::caught;
 use crate::common::remarks::Gaps;
 use crate::common::run_context::{RunContext, warn};
+use crate::common::run_outcome::RunOutcome;
 use crate::plan::Plan;
 use crate::scenario::{CrashSpec, Rule};
 
@@ -51,7 +52,8 @@ impl<P: Subject> Run<'_, P> {
         if caught(|| self.run_to_end(&mut None)).is_err() || self.is_cut_short || self.failure.is_some() {
             return BranchEnd::Suspect;
         }
-        let (findings, _) = self.observer.finish(self.world.now(), self.world.traffic(), self.world.tally());
+        let RunOutcome { findings, .. } =
+            self.observer.finish(self.world.now(), self.world.traffic(), self.world.tally());
         let plan = &self.prepared.plan;
         if plan.has_safety_violation(plan.rules.len(), &findings) || !self.conditions.finish(true).is_empty()
         {

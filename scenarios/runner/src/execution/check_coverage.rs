@@ -1,6 +1,5 @@
 //! Finds out whether a run has exercised a check. A *case* is a chance to fail. A check without any does not count as held.
 
-use seedbed_contract::__private::ready_cases;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{Findings, Probe, Subject, View};
 
@@ -39,7 +38,8 @@ impl<P: Subject> Probes<P> {
         if let Some(elections) = self.elections.as_ref().filter(|it| it.has_condition(name)) {
             return Some(elections.case_count(name));
         }
-        ready_cases(&self.built_in, name, declared)
+        self.built_in
+            .cases_of(name, declared)
             .or_else(|| self.rules.as_ref()?.case_count(name))
             .or_else(|| self.own_probe.cases(name))
     }

@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 use std::fmt::Debug;
 
-use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{CommandId, Effect, EffectOf, NodeId, Subject, Time, View};
 use seedbed_sim::{CrashPoint, Down, Watch, World};
 
@@ -98,33 +97,27 @@ impl<P: Subject> Watch<P> for CoarseRelay<'_, P> {
         for (effect, before) in effects.iter().filter(|effect| CrashPoint::counts::<P>(effect)).zip(0..) {
             let write = if has_written { RiskKind::FurtherWrite } else { RiskKind::FirstWrite };
             let is_early = |is_durable: bool| has_cached || has_unsynced && !is_durable;
-            let (kind, what): (RiskKind, &dyn Debug) = match effect.decode() {
-                Ordinary(Effect::Send { durable, message, .. }) if is_early(*durable) => {
-                    (RiskKind::Unsynced, message)
-                }
-                Ordinary(Effect::Reply { durable, reply, .. }) if is_early(*durable) => {
-                    (RiskKind::Unsynced, reply)
-                }
-                Decoded::Write { record, .. } => {
+            let (kind, what): (RiskKind, &dyn Debug) = match effect {
+                Effect::Send { durable, message, .. } if is_early(*durable) => (RiskKind::Unsynced, message),
+                Effect::Reply { durable, reply, .. } if is_early(*durable) => (RiskKind::Unsynced, reply),
+                Effect::Write { record, .. } => {
                     has_cached = true;
                     (write, record)
                 }
-                Ordinary(Effect::Persist { record, .. }) => {
+                Effect::Persist { record, .. } => {
                     has_cached = false;
                     (write, record)
                 }
-                Decoded::Sync => {
+                Effect::Sync => {
                     has_cached = false;
                     continue;
                 }
-                Ordinary(Effect::Checkpoint { records, .. }) if records.is_empty() => {
-                    (write, &DiskOperation::Removal)
-                }
-                Ordinary(Effect::Checkpoint { .. }) => (write, &DiskOperation::Checkpoint),
-                Ordinary(Effect::StoreBlob { .. }) => (write, &DiskOperation::StoreBlob),
-                Ordinary(Effect::DropBlob { .. }) => (write, &DiskOperation::DropBlob),
+                Effect::Checkpoint { records, .. } if records.is_empty() => (write, &DiskOperation::Removal),
+                Effect::Checkpoint { .. } => (write, &DiskOperation::Checkpoint),
+                Effect::StoreBlob { .. } => (write, &DiskOperation::StoreBlob),
+                Effect::DropBlob { .. } => (write, &DiskOperation::DropBlob),
                 // A halt keeps what the node has written, and a crash just before it may not. So it counts like a write.
-                Decoded::Halt { .. } => (write, &DiskOperation::StoreBlob),
+                Effect::Halt { .. } => (write, &DiskOperation::StoreBlob),
                 _ => continue,
             };
             if kind != RiskKind::Unsynced {

@@ -1,8 +1,8 @@
 //! Samples the commands of a workload, so that a sweep can tell whether all its protocols get the same workload.
 
-use seedbed_contract::__private::RequestKind;
 use seedbed_contract::history::Action;
 use seedbed_contract::ready::fingerprint;
+use seedbed_contract::request_kind::RequestKind;
 use seedbed_contract::{Dice, Keys, Life, NodeId, Subject, Turn};
 
 use super::prepared_run::PreparedRun;

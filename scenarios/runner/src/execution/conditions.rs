@@ -75,7 +75,7 @@ impl<'a> Conditions<'a> {
 
     /// Like [`new`](Self::new), for a run that continues for `heal` after it has healed.
     pub(super) fn with_heal_time(plan: &'a Plan, heal: Duration) -> Self {
-        let may_flicker = plan.additions.final_conditions.may_flicker;
+        let may_flicker = plan.measurements.final_conditions.may_flicker;
         let mut conditions = Self {
             staying: Vec::new(),
             checked_at_end: Vec::new(),
@@ -104,7 +104,7 @@ impl<'a> Conditions<'a> {
                 }
                 Rule::Eventually(name, within) => {
                     conditions.eventually.push((index, name, within.unwrap_or(plan.heal)));
-                    if plan.additions.final_conditions.names.contains(name) {
+                    if plan.measurements.final_conditions.names.contains(name) {
                         conditions.checked_at_end.push((index, name));
                     }
                 }
@@ -128,14 +128,14 @@ impl<'a> Conditions<'a> {
 
     /// Whether any condition is still undecided.
     #[inline]
-    pub fn are_open(&self) -> bool {
+    pub(crate) fn are_open(&self) -> bool {
         !(self.always.is_empty() && self.eventually.is_empty() && self.staying.is_empty())
             || self.flicker_window_start.is_some() && !self.checked_at_end.is_empty()
     }
 
     /// Whether a condition has failed so far.
     #[inline]
-    pub fn is_broken(&self) -> bool {
+    pub(crate) fn is_broken(&self) -> bool {
         !self.violations.is_empty()
     }
 

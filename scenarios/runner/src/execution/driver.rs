@@ -43,6 +43,6 @@ pub trait Driver<P: Subject>: Any + Send + Sync {
         prepare: Prepare<'_, P>,
     ) -> Result<PreparedRun<P>, Problems>;
 
-    /// The real engine's type-erased data for this protocol, which [`Entry::attachment`](crate::run::Entry::attachment) returns.
+    /// The real engine's type-erased data for this protocol, which [`Entry::attachment`](crate::registry::entry::Entry::attachment) returns.
     fn attachment(&self) -> &dyn Any;
 }

@@ -10,7 +10,7 @@ impl<P: Subject> Run<'_, P> {
     /// `run.end_when` is true. After the healing, this returns false.
     #[inline]
     pub(super) fn check_early_end(&mut self) -> bool {
-        let Some(condition) = &self.prepared.plan.additions.end_when else { return false };
+        let Some(condition) = &self.prepared.plan.end_when else { return false };
         if self.healed_at.is_some() {
             return false;
         }
@@ -36,7 +36,7 @@ impl<P: Subject> Run<'_, P> {
     /// Warns, when the time before healing is over, if `run.end_when` never triggered, or triggered before anything was measured.
     pub(super) fn warn_of_missed_early_end(&mut self) {
         let plan = &self.prepared.plan;
-        let Some(condition) = &plan.additions.end_when else { return };
+        let Some(condition) = &plan.end_when else { return };
         let warning = match self.early_end {
             Some(at) if plan.warmup.is_zero() || at > Time::ZERO + plan.warmup => return,
             Some(_) => format!("`{condition}` held when `run.warmup` ended, so nothing was measured: shorten the warm-up"),

@@ -35,7 +35,7 @@ impl<P: Subject> PreparedRun<P> {
             !plan.generators_of(keys, plan.duration).iter().all(|fault| is_harmless(&fault.kind))
                 || !plan.script.crash.is_empty()
                 || plan.setup.disk.sync_error > 0
-                || plan.additions.upgrade.is_some()
+                || plan.upgrade.is_some()
                 || self.past.is_some();
         let measures_disks = plan.setup.disk.capacity.is_some() || plan.measures_growth(&[]);
         !may_restart && !measures_disks

@@ -1,7 +1,7 @@
 //! The parts of a scenario that had no effect in one run, such as a fault that found no target.
 //!
 //! A run lists them in the column `no_effect` of `runs.csv`, as `fault.0:no-target;message.2:no-match`. So they are kept
-//! wherever the run is: in a journal, a shard, or a folder that gets more seeds. [`crate::batch::unused_parts`] reads them there.
+//! wherever the run is: in a journal, a shard, or a folder that gets more seeds. `crate::batch::unused_parts` reads them there.
 
 use std::fmt;
 

@@ -6,9 +6,11 @@ mod planned_end;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use seedbed_contract::__private::{Base, MetricPart, RolesTable};
+use seedbed_contract::declarations::Base;
+use seedbed_contract::leadership::roles_table::RolesTable;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::ready::LINEARIZABLE;
+use seedbed_contract::split::MetricPart;
 use seedbed_contract::{
     BlobId, CommandId, Declared, EffectOf, Findings, InputOf, Keys, Life, Metric, NodeId, Observation, Probe,
     RunEvent, Subject, Time, View, expect_role,
@@ -27,9 +29,9 @@ use super::ready::Ready;
 use super::request_log::RequestLog;
 use super::state_growth::GrowthChecker;
 use crate::common::monitor::{Monitor, RequestDetail};
-use crate::common::remarks::{add_warning, note_messages_to_oneself, warn_of_results};
+use crate::common::remarks::{add_warning, warn_of_results};
 use crate::common::run_context::take_raw_folder;
-use crate::common::run_failure::RunFailure;
+use crate::common::run_outcome::RunOutcome;
 use crate::plan::checks::BOUNDED_STATE;
 use crate::plan::metrics::{EVERY_RUN, THROUGHPUT, open_commands};
 use crate::workload::agenda::FIRST_ID;
@@ -129,10 +131,10 @@ impl<P: Subject> Observer<P> {
         let mut raw = NoneOnClone(None);
         if let Some(folder) = take_raw_folder() {
             raw.0 = Some(RunTables::new(&prepared.plan, folder.clone()).into());
-            let writer = match P::declarations().raw_writer {
-                Some(of_loads) => Some(of_loads(config, &prepared.loads)),
-                None => P::raw_writer(config, nodes),
-            };
+            let mut writer = P::raw_writer(config, nodes);
+            if let Some(writer) = &mut writer {
+                writer.set_loads(&prepared.loads);
+            }
             let has_roles = writer
                 .iter()
                 .flat_map(|writer| writer.tables())
@@ -151,7 +153,7 @@ impl<P: Subject> Observer<P> {
             workload.keep_exchanges();
         }
         let (mut metrics, mut parts) = (prepared.metrics(), Vec::new());
-        for split in &prepared.plan.additions.splits {
+        for split in &prepared.plan.measurements.splits {
             let splittable = (P::declarations().splittable)();
             metrics.push(*split.column(&splittable).metric());
             parts.push(split.for_probe(&splittable, &prepared.plan));
@@ -168,7 +170,7 @@ impl<P: Subject> Observer<P> {
             workload,
             clients: Some(&prepared.plan.clients).filter(|plans| !plans.is_empty()).map(|plans| {
                 let mut clients = Clients::new(plans, keys)
-                    .measuring(&prepared.plan.additions.latencies, Time::ZERO + prepared.plan.warmup);
+                    .measuring(&prepared.plan.measurements.latencies, Time::ZERO + prepared.plan.warmup);
                 clients.keys_per_read =
                     prepared.loads.iter().map(|load| (declarations.keys_per_read)(load)).collect();
                 clients
@@ -218,8 +220,8 @@ impl<P: Subject> Observer<P> {
         self.request_log.end_warm_up();
     }
 
-    /// What was found, with what every run counts; and what could not be found out.
-    pub fn finish(mut self, end: Time, traffic: Traffic, tally: Tally) -> (Findings, Option<RunFailure>) {
+    /// The part of the outcome that it has seen. Its `failure` says what could not be found out.
+    pub fn finish(mut self, end: Time, traffic: Traffic, tally: Tally) -> RunOutcome {
         self.discard_overtime_metrics();
         self.close_requests(end, None);
         let Self {
@@ -234,7 +236,7 @@ impl<P: Subject> Observer<P> {
             request_log,
             ..
         } = self;
-        request_log.finish(workload.end_of_load(end), &mut findings);
+        let requests = request_log.finish(workload.end_of_load(end));
         // With a custom policy, the probe also warns of mistakes in the user's code.
         let warn = if policies.is_some() { add_warning } else { warn_of_results };
         if let Some(policies) = policies {
@@ -255,9 +257,7 @@ impl<P: Subject> Observer<P> {
         {
             findings.number(THROUGHPUT.name, throughput);
         }
-        if self.has_messages_to_oneself {
-            note_messages_to_oneself(&mut findings);
-        }
+        findings.remarks.has_messages_to_oneself = self.has_messages_to_oneself;
         if let Some(later) = later {
             later.finish(end, &mut findings);
         }
@@ -268,8 +268,8 @@ impl<P: Subject> Observer<P> {
             built_in_checks: &mut probe.built_in,
             findings: &mut findings,
         };
-        let undecided = workload.finish(end, open_commands(metrics), cx);
-        (findings, undecided)
+        let failure = workload.finish(end, open_commands(metrics), cx);
+        RunOutcome { findings, requests, end, failure, ..RunOutcome::default() }
     }
 
     /// When a client does something next.
@@ -379,6 +379,14 @@ impl<P: Subject> Observer<P> {
             }
         }
     }
+
+    /// Notes the kind of the next message that is sent, if a raw table needs it.
+    #[inline]
+    pub fn set_next_kind(&mut self, kind: impl FnOnce() -> Option<&'static str>) {
+        if let Some(raw) = &mut self.raw.0 {
+            raw.next_kind = kind();
+        }
+    }
 }
 
 /// Each real node numbers its commands by itself, and probes need one number for each command.
@@ -453,19 +461,14 @@ impl<P: Subject> Watch<P> for Observer<P> {
         self.probe.end_step(node, effects, world, &mut self.findings);
         self.read_meters(node, world);
     }
-    fn true_kind(&mut self, kind: &'static str) {
-        if let Some(raw) = &mut self.raw.0 {
-            raw.true_kind = Some(kind);
-        }
+    #[inline]
+    fn next_message(&mut self, message: &P::Message, from: NodeId, blob: Option<&seedbed_contract::Blob>) {
+        self.set_next_kind(|| seedbed_contract::Wire::kind(message, from, blob));
     }
     #[inline]
     fn delivered(&mut self, _: &World<P>, _: NodeId, _: NodeId, message: &P::Message) {
         if let Some(contents) = &mut self.contents {
             contents.encode(message);
-        }
-        // The raw table has only the messages that leave.
-        if let Some(raw) = &mut self.raw.0 {
-            raw.true_kind = None;
         }
     }
     fn sent(&mut self, world: &World<P>, from: NodeId, to: NodeId, _: u64, message: &P::Message) {

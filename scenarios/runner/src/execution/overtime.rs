@@ -3,7 +3,6 @@
 //! Only its checks continue. Its figures and its conditions end as planned, because the overtime also ends faults.
 
 use seedbed_contract::{Subject, Time};
-use seedbed_sim::__private::end_temporary_faults;
 use seedbed_sim::network::{Meter, Traffic};
 use seedbed_sim::{Tally, Watch, World};
 
@@ -25,7 +24,7 @@ impl WorldCounters {
             end: world.now(),
             traffic: world.traffic(),
             tally: world.tally(),
-            meter: seedbed_sim::__private::meter(world),
+            meter: world.meter_with_streams(),
             fault_count: world.fault_trace().len(),
         }
     }
@@ -49,7 +48,7 @@ impl<P: Subject> Run<'_, P> {
         self.agenda.skip(Time::MAX);
         if self.healed_at.is_none() {
             // This does not heal the world, because healing would also restart a node that the scenario has stopped for good.
-            end_temporary_faults(&mut self.world, &mut (&mut self.observer, &mut *log));
+            self.world.end_temporary_faults(&mut (&mut self.observer, &mut *log));
             self.observer.workload.stop_clients(self.world.now());
         }
         while self.failure.is_none() && !self.is_cut_short && !self.observer.workload.is_over() {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use seedbed_contract::__private::end_hooks;
+use seedbed_contract::policy::end::end_hooks;
 use seedbed_contract::policy::{Identity, MeterReader, Policies};
 use seedbed_contract::{Declared, Findings, Keys, NodeId, Subject, View};
 

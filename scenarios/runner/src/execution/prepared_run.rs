@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::ModelRemarks;
+use seedbed_contract::hardware::ModelRemarks;
 use seedbed_contract::{Subject, Time, UnusedKey};
-use seedbed_sim::__private::{apply_job_limits, drop_durable_records, set_initial_log};
 use seedbed_sim::fault::{Schedule, Timed};
 use seedbed_sim::network::Meter;
 use seedbed_sim::{Digest, JobRunner, Setup, Watch, World};
@@ -24,12 +23,12 @@ use crate::common::description::Description;
 use crate::common::event_log::EventLog;
 use crate::common::monitor::Monitor;
 use crate::common::panics::catch;
-use crate::common::remarks::add_warnings;
 use crate::common::run_context::RunContext;
 use crate::common::run_failure::RunFailure;
 use crate::common::run_outcome::RunOutcome;
 use crate::plan::Plan;
 use crate::scenario::CrashSpec;
+use crate::scenario::Upgrade;
 use crate::workload::agenda::Agenda;
 use crate::workload::generators::Generators;
 
@@ -89,14 +88,16 @@ pub struct PreparedRun<P: Subject> {
     pub(crate) driver: Option<Arc<dyn Driver<P>>>,
 }
 
-/// What each node of a run finds on a new disk.
-pub fn initial_log<P: Subject>(prepared: &PreparedRun<P>) -> &[P::Record] {
-    &prepared.initial_log
-}
+impl<P: Subject> PreparedRun<P> {
+    /// What each node of a run finds on a new disk.
+    pub fn initial_log(&self) -> &[P::Record] {
+        &self.initial_log
+    }
 
-/// The real engine of a run, if the program has it.
-pub fn driver_of<P: Subject>(prepared: &PreparedRun<P>) -> Option<&dyn Driver<P>> {
-    prepared.driver.as_deref()
+    /// The real engine of a run, if the program has it.
+    pub fn driver(&self) -> Option<&dyn Driver<P>> {
+        self.driver.as_deref()
+    }
 }
 
 /// Whether a world will be copied.
@@ -155,7 +156,7 @@ impl<P: Subject> PreparedRun<P> {
         }
         // Nobody reads the metrics of a trial.
         if trial.is_none()
-            && let Some(kinds) = plan.counted_kinds
+            && let Some(kinds) = &plan.counted_kinds
         {
             setup.network = setup.network.with_meter(Meter::new(setup.nodes, kinds));
         }
@@ -171,15 +172,15 @@ impl<P: Subject> PreparedRun<P> {
         };
         let mut world = World::new(of_run(&self.config), setup, JobRunner::registered());
         if savings.is_some() {
-            drop_durable_records(&mut world);
+            world.drop_durable_records();
         }
         world
             .configure_classes(self.class_configs.iter().map(|config| config.as_ref().map(of_run)).collect());
         world.set_policies(self.description.policies());
-        apply_job_limits(&mut world);
-        set_initial_log(&mut world, self.initial_log.clone());
-        if let Some((from, at)) = plan.additions.upgrade {
-            seedbed_sim::__private::upgrade_at(&mut world, from, Time::ZERO + at);
+        world.apply_job_limits();
+        world.set_initial_log(self.initial_log.clone());
+        if let Some(Upgrade { from, at }) = plan.upgrade {
+            world.upgrade_at(from, Time::ZERO + at);
         }
         world.expect_newcomers(&plan.newcomers);
         let duration = trial.map_or(plan.duration, |trial| trial.duration);
@@ -240,7 +241,7 @@ impl<P: Subject> PreparedRun<P> {
         self.description.around_run(&seed_of_nodes, &mut || examined = run.take().map(|run| run()));
         let mut examined = examined.expect("`around_run` does the run once");
         examined.details.output = context.finish();
-        add_warnings(&mut examined.outcome.findings, examined.details.output.warnings.clone());
+        examined.outcome.findings.remarks.warnings.extend(examined.details.output.warnings.clone());
         examined.outcome.digest.take_if(|_| !self.nature().repeats());
         examined
     }

@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 use std::hash::Hasher;
 use std::sync::Arc;
 
-use seedbed_contract::__private::ready_holds_again;
 use seedbed_contract::ready::{Judge, SAME_ENTRIES};
 use seedbed_contract::{
     Answer, Declared, EffectOf, Findings, InputOf, NodeId, Observation, Probe, RunEvent, Subject, View,
@@ -243,6 +242,7 @@ impl<P: Subject> Probes<P> {
                     growth.finish(view.now(), findings);
                 }
             }
+            _ => {}
         }
     }
 
@@ -263,8 +263,9 @@ impl<P: Subject> Probes<P> {
         let without_liars = WithoutLiars(world);
         let view: &dyn View<P> =
             if self.has_byzantine && !P::Probe::SEES_LIARS { &without_liars } else { world };
-        let cached =
-            ready_holds_again(&mut self.built_in, condition, world.nodes(), since.stepped_nodes(), &|node| {
+        let cached = self
+            .built_in
+            .holds_again(condition, world.nodes(), since.stepped_nodes(), &|node| {
                 is_correct_node(node, world)
             })
             .or_else(|| self.elections.as_mut()?.holds_cached(condition, view))
@@ -335,6 +336,6 @@ const fn event_node_mut<'a, P: Subject>(what: &'a mut Observation<'_, P>) -> Opt
         | Observation::Reply { node, .. }
         | Observation::Up { node, .. }
         | Observation::Down { node } => Some(node),
-        Observation::Links | Observation::Healed | Observation::End => None,
+        _ => None,
     }
 }

@@ -3,9 +3,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use seedbed_contract::__private::{Base, ModelRemarks};
+use seedbed_contract::declarations::Base;
+use seedbed_contract::hardware::ModelRemarks;
 use seedbed_contract::policy::Policies;
-use seedbed_contract::{Directions, FaultKind, Metric, NodeId, Subject, UnusedKey};
+use seedbed_contract::{Directions, Duration, FaultKind, Metric, NodeId, Subject, UnusedKey};
 use seedbed_sim::Watch;
 use seedbed_sim::fault::{Generator, Kind};
 
@@ -21,7 +22,8 @@ use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::common::scratch::Scratch;
 use crate::explore::{Model, TypedModel};
-use crate::scenario::{Additions, ExploreSpec, Rule};
+use crate::plan::Measurements;
+use crate::scenario::{ExploreSpec, Rule};
 
 /// A scenario at one point of its sweep, ready to run with any seed.
 pub trait Ready: Send + Sync {
@@ -56,13 +58,17 @@ pub trait Ready: Send + Sync {
     fn is_safety_check(&self, rule: &Rule) -> bool {
         matches!(rule, Rule::Promise(_))
     }
-    /// Applies the scenario file's settings that a [`Scenario`](crate::scenario::Scenario) has no fields for. Call it once, before any run.
-    fn amend(&mut self, additions: &Additions) {
-        let _ = additions;
+    /// Sets what its runs measure besides the usual. Call it before any run.
+    fn set_measurements(&mut self, measurements: Measurements) {
+        let _ = measurements;
     }
-    /// The additional settings that [`amend`](Self::amend) has applied.
-    fn additions(&self) -> Additions {
-        Additions::default()
+    /// What [`set_measurements`](Self::set_measurements) has set.
+    fn measurements(&self) -> Measurements {
+        Measurements::default()
+    }
+    /// The scenario's `run.step_limit`.
+    fn step_limit(&self) -> Option<Duration> {
+        None
     }
     /// Maximum number of nodes that crash, if the scenario or else the protocol names the fault model crash-stop.
     fn crash_stop(&self) -> Option<u32> {
@@ -72,11 +78,6 @@ pub trait Ready: Send + Sync {
     #[doc(hidden)]
     fn earlier_versions(&self) -> Range<u16> {
         0..0
-    }
-    /// Whether the simulated links retransmit lost messages.
-    #[doc(hidden)]
-    fn retransmits(&self) -> bool {
-        false
     }
     /// Whether the protocol may need another quorum than a majority, even all nodes.
     #[doc(hidden)]
@@ -244,27 +245,24 @@ impl<P: Subject> Ready for PreparedRun<P> {
         self.plan.safety.contains(rule)
     }
 
-    fn amend(&mut self, additions: &Additions) {
-        self.plan.amend(additions);
+    fn set_measurements(&mut self, measurements: Measurements) {
+        self.plan.measurements = measurements;
     }
 
-    fn additions(&self) -> Additions {
-        self.plan.additions.clone()
+    fn measurements(&self) -> Measurements {
+        self.plan.measurements.clone()
+    }
+
+    fn step_limit(&self) -> Option<Duration> {
+        self.plan.step_limit
     }
 
     fn crash_stop(&self) -> Option<u32> {
-        self.plan
-            .additions
-            .crash_stop
-            .or_else(|| self.description.crash_stop(&self.config, self.plan.setup.nodes))
+        self.plan.crash_stop.or_else(|| self.description.crash_stop(&self.config, self.plan.setup.nodes))
     }
 
     fn earlier_versions(&self) -> Range<u16> {
         (P::declarations().oldest_simulated_version)(&self.config)..P::VERSION
-    }
-
-    fn retransmits(&self) -> bool {
-        self.plan.additions.retransmit
     }
 
     fn has_own_quorums(&self) -> bool {
@@ -324,7 +322,7 @@ impl<P: Subject> Ready for PreparedRun<P> {
                 "a run with an `[overlay]` cannot be recorded, because a recording has no neighbours".into(),
             );
         }
-        if self.plan.additions.upgrade.is_some() {
+        if self.plan.upgrade.is_some() {
             return Err("a run with `run.upgrade` cannot be recorded".into());
         }
         if let Some(table) = self.plan.workload.spec().kind().simulation_only_table() {

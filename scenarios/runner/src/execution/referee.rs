@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use seedbed_contract::__private::all_checks;
+use seedbed_contract::declarations::all_checks;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
     BlobId, CommandId, Declared, EffectOf, Findings, InputOf, Life, NodeId, Observation, RunEvent, Subject,

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::{Findings, RequestOutcome, Time};
-use seedbed_reports::__private::{RequestResult, RequestTables, TimedRequest};
+use seedbed_contract::{RequestOutcome, Time};
 use seedbed_reports::Chart;
+use seedbed_reports::requests::{RequestResult, RequestTables, TimedRequest};
 
-use crate::common::hidden_metrics;
 use crate::common::monitor::RequestDetail;
 use crate::plan::Plan;
 use crate::workload::ended::Ended;
@@ -80,11 +79,8 @@ impl RequestLog {
         &mut self.counts[place]
     }
 
-    /// Adds the request tables to the findings of a run that ended at `end`.
-    pub(crate) fn finish(self, end: Time, findings: &mut Findings) {
-        if self.counts.is_empty() && self.requests.is_empty() {
-            return;
-        }
+    /// The request tables of a run that ended at `end`.
+    pub(crate) fn finish(self, end: Time) -> RequestTables {
         let mut tables = RequestTables::default();
         for OutcomeCounts { workload, kind, not_failed, failures } in self.counts {
             for (reason, count) in [(String::new(), not_failed)].into_iter().chain(failures) {
@@ -94,7 +90,7 @@ impl RequestLog {
         if !self.requests.is_empty() {
             tables.add_charts(&self.requests, &self.charts, end.since(Time::ZERO).as_secs_f64());
         }
-        hidden_metrics::set_requests(findings, &tables);
+        tables
     }
 }
 

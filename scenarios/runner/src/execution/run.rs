@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::{Duration, Observation, Subject, Time, Wire};
-use seedbed_sim::__private::{MeasuredDigest, index_role, measured_digest};
+use seedbed_contract::{Duration, Observation, Subject, Time};
 use seedbed_sim::fault::Action;
-use seedbed_sim::{Loss, Watch, World};
+use seedbed_sim::{Loss, MeasuredDigest, Watch, World};
 
 use super::conditions::Conditions;
 use super::no_effect::Evidence;
@@ -16,7 +15,6 @@ use super::ready::Ready;
 use super::trial::Trial;
 use crate::common::description::Nature;
 use crate::common::monitor::Fingerprint;
-use crate::common::remarks::note_idle_timers;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::plan::{left_down, network_metrics};
@@ -81,7 +79,7 @@ impl<P: Subject> Run<'_, P> {
     pub(super) fn run_to_end(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         let plan = &self.prepared.plan;
         let (healing, heal) = (Time::ZERO + self.duration, self.trial.map_or(plan.heal, |trial| trial.heal));
-        seedbed_sim::__private::plan_healing(&mut self.world, healing);
+        self.world.plan_healing(healing);
         // Nothing changes between events, so it is enough to evaluate each condition when it begins to apply, and after every event.
         let warmup = Time::ZERO + plan.warmup;
         let beginnings = self.conditions.beginnings();
@@ -193,7 +191,7 @@ impl<P: Subject> Run<'_, P> {
             let next = self.observer.next_of_clients();
             // Clients act before events of the same moment.
             if next < limit && next <= self.world.now() {
-                self.prepared.client_roles.iter().for_each(|role| index_role(&mut self.world, role));
+                self.prepared.client_roles.iter().for_each(|role| self.world.index_role(role));
                 self.observer.let_clients_act(&self.prepared.loads, &mut self.world);
                 self.observer.drain_ended_requests(Some(&self.world));
                 continue;
@@ -246,7 +244,7 @@ impl<P: Subject> Run<'_, P> {
     /// The digest of the world. The first call also gives the monitor its fingerprint.
     #[cold]
     fn digest(&mut self, state_bytes_max: u64) -> u64 {
-        let MeasuredDigest { digest, state_bytes } = measured_digest(&self.world, state_bytes_max);
+        let MeasuredDigest { digest, state_bytes } = self.world.measured_digest(state_bytes_max);
         if let Some(contents) = self.observer.contents.take() {
             let _ = self.observer.monitor.fingerprint.set(Fingerprint {
                 digest,
@@ -282,10 +280,9 @@ impl<P: Subject> Run<'_, P> {
         };
         let counts = self.planned_end_counters.unwrap_or_else(|| WorldCounters::of(&self.world));
         let idle_timers = self.observer.idle.slowness_note(counts.tally.steps, self.world.nodes());
-        let (mut findings, undecided) = self.observer.finish(counts.end, counts.traffic, counts.tally);
-        if let Some(note) = idle_timers {
-            note_idle_timers(&mut findings, note);
-        }
+        let RunOutcome { mut findings, requests, failure: undecided, .. } =
+            self.observer.finish(counts.end, counts.traffic, counts.tally);
+        findings.remarks.idle_timers = idle_timers;
         for unused in unused {
             unused.note(&mut findings);
         }
@@ -300,7 +297,7 @@ impl<P: Subject> Run<'_, P> {
             );
         }
         if let Some(meter) = &counts.meter {
-            network_metrics::note_traffic(meter, P::Message::true_kinds(), &mut findings);
+            network_metrics::note_traffic(meter, &mut findings);
         }
         if let Some(graph) = self.graph.filter(|_| self.trial.is_none()) {
             network_metrics::note_overlay(&graph, &mut findings);
@@ -321,6 +318,7 @@ impl<P: Subject> Run<'_, P> {
             end: counts.end,
             failure: self.failure.or(undecided),
             findings,
+            requests,
         }
     }
 }

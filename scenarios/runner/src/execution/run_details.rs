@@ -1,4 +1,4 @@
-//! The facts about a run that a hunt needs besides its [`RunOutcome`](crate::run::RunOutcome), which cannot get new fields.
+//! The facts about a run that only a hunt needs.
 
 use seedbed_contract::{NodeId, Subject, Time, View};
 

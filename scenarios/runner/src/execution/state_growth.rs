@@ -25,9 +25,8 @@
 
 use std::fmt;
 
-use seedbed_contract::__private::{AdjustFootprint, Footprint};
+use seedbed_contract::footprint::{AdjustFootprint, Footprint};
 use seedbed_contract::{Duration, Findings, NodeId, Subject, Time, View};
-use seedbed_sim::__private::footprint;
 use seedbed_sim::{Watch, World};
 use seedbed_sort::ColdSort;
 
@@ -107,7 +106,7 @@ fn measure_footprints<P: Subject>(
 ) -> Result<Vec<Footprint>, &'static str> {
     let of_node = |node| match world.state(node) {
         Some(state) if !world.is_byzantine(node) => {
-            footprint(world, node).and_then(|whole| adjust(state, whole)).ok_or(HIDDEN_STATE_REASON)
+            world.footprint(node).and_then(|whole| adjust(state, whole)).ok_or(HIDDEN_STATE_REASON)
         }
         _ => Err(MISSING_NODE_REASON),
     };

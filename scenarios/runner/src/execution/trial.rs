@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::{self, Debug};
 
-use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{
-    CommandId, Duration, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Time, View, Wire,
+    CommandId, Duration, Effect, EffectOf, Input, InputOf, Life, NodeId, Subject, Time, View,
 };
 use seedbed_sim::fault::{Action, Generator, Selector};
+use seedbed_sim::network::label_of;
 use seedbed_sim::{CrashPoint, Digest, Down, Drop, Watch, World};
 use serde::{Deserialize, Serialize};
 
@@ -162,33 +162,33 @@ pub enum StepEffect {
 }
 
 fn describe_log_write<P: Subject>(effect: &EffectOf<P>) -> Option<String> {
-    match effect.decode() {
-        Decoded::Write { record, .. } => Some(format!("without a sync {record:?}")),
-        Ordinary(Effect::Persist { record, .. }) => Some(format!("{record:?}")),
-        Ordinary(Effect::Checkpoint { .. }) => Some(format!("{effect:?}")),
+    match effect {
+        Effect::Write { record, .. } => Some(format!("without a sync {record:?}")),
+        Effect::Persist { record, .. } => Some(format!("{record:?}")),
+        Effect::Checkpoint { .. } => Some(format!("{effect:?}")),
         _ => None,
     }
 }
 
 impl StepEffect {
     fn of<P: Subject>(effect: &EffectOf<P>) -> Self {
-        match effect.decode() {
-            Ordinary(Effect::Send { to, durable, message, .. }) => {
+        match effect {
+            Effect::Send { to, durable, message, .. } => {
                 Self::Send { to: *to, is_durable: *durable, message: format!("{message:?}") }
             }
-            Ordinary(Effect::Reply { durable, reply, .. }) => {
+            Effect::Reply { durable, reply, .. } => {
                 Self::Reply { is_durable: *durable, reply: format!("{reply:?}") }
             }
-            Ordinary(Effect::Notify { notice }) => Self::Notice(format!("{notice:?}")),
-            Decoded::SetAfterSync { timer } => Self::Other(format!("set {timer:?} to after the sync")),
-            Ordinary(Effect::SetTimer { timer, after }) => Self::Other(format!("set {timer:?} to {after}")),
-            Ordinary(Effect::CancelTimer { timer }) => Self::Other(format!("cancel {timer:?}")),
-            Decoded::Write { .. } | Ordinary(Effect::Persist { .. }) => {
+            Effect::Notify { notice } => Self::Notice(format!("{notice:?}")),
+            Effect::SetAfterSync { timer } => Self::Other(format!("set {timer:?} to after the sync")),
+            Effect::SetTimer { timer, after } => Self::Other(format!("set {timer:?} to {after}")),
+            Effect::CancelTimer { timer } => Self::Other(format!("cancel {timer:?}")),
+            Effect::Write { .. } | Effect::Persist { .. } => {
                 Self::Write(format!("write {}", describe_log_write::<P>(effect).unwrap_or_default()))
             }
-            Ordinary(Effect::Checkpoint { .. }) => Self::Write(format!("{effect:?}")),
-            Decoded::Sync => Self::Other("sync".into()),
-            Decoded::Halt { reason } => Self::Other(format!("halt: {reason}")),
+            Effect::Checkpoint { .. } => Self::Write(format!("{effect:?}")),
+            Effect::Sync => Self::Other("sync".into()),
+            Effect::Halt { reason } => Self::Other(format!("halt: {reason}")),
             _ => Self::Other(format!("{effect:?}")),
         }
     }
@@ -218,8 +218,8 @@ pub trait Stepped {
     fn typed_effects(&self) -> Vec<StepEffect> {
         self.effects().into_iter().map(StepEffect::Other).collect()
     }
-    /// For each effect, the [true kind](Wire::true_kind) of its message. The default is an empty list, for unknown.
-    fn true_kinds(&self) -> Vec<Option<&'static str>> {
+    /// For each effect, the [label](label_of) of its message. The default is an empty list, for unknown.
+    fn labels(&self) -> Vec<Option<&'static str>> {
         Vec::new()
     }
     /// The content of each [`StepEffect::Write`] of the step, in order. The default is an empty list, for unknown.
@@ -286,9 +286,9 @@ pub trait Listener {
         let _ = (from, to, why);
     }
 
-    /// Announces the [true kind](Wire::true_kind) of the message in the next [`Happening`].
-    fn true_kind(&mut self, kind: &'static str) {
-        let _ = kind;
+    /// Announces the [label](label_of) of the message in the next [`Happening`].
+    fn label(&mut self, label: &'static str) {
+        let _ = label;
     }
 
     /// Called when the run heals its faults.
@@ -362,9 +362,9 @@ impl<P: Subject> Stepped for NodeAfterStep<'_, P> {
         self.effects.iter().map(StepEffect::of::<P>).collect()
     }
 
-    fn true_kinds(&self) -> Vec<Option<&'static str>> {
+    fn labels(&self) -> Vec<Option<&'static str>> {
         let kind = |effect: &EffectOf<P>| match effect {
-            Effect::Send { message, blob, .. } => message.true_kind(self.identity, blob.as_ref()),
+            Effect::Send { message, blob, .. } => label_of(message, self.identity, blob.as_ref()),
             _ => None,
         };
         self.effects.iter().map(kind).collect()
@@ -380,15 +380,17 @@ impl<P: Subject> Stepped for NodeAfterStep<'_, P> {
         for (effect, count) in self.effects.iter().filter(|effect| CrashPoint::counts::<P>(effect)).zip(1..) {
             // A sync gives the disk the lazy records, which do not count by themselves.
             is_unsynced |= matches!(
-                effect.decode(),
-                Decoded::Write { .. }
-                    | Decoded::Sync
-                    | Ordinary(Effect::Persist { .. } | Effect::Checkpoint { .. } | Effect::StoreBlob { .. })
+                effect,
+                Effect::Write { .. }
+                    | Effect::Sync
+                    | Effect::Persist { .. }
+                    | Effect::Checkpoint { .. }
+                    | Effect::StoreBlob { .. }
             );
             // Timers end with the node.
             if !matches!(
-                effect.decode(),
-                Decoded::SetAfterSync { .. } | Ordinary(Effect::SetTimer { .. } | Effect::CancelTimer { .. })
+                effect,
+                Effect::SetAfterSync { .. } | Effect::SetTimer { .. } | Effect::CancelTimer { .. }
             ) {
                 points.push((count, is_unsynced));
             }
@@ -414,10 +416,8 @@ impl<P: Subject> Watch<P> for Relay<'_> {
     fn step(&mut self, world: &World<P>, node: NodeId, input: &InputOf<P>) {
         let what = match input {
             Input::Message { from, message, blob } => {
-                // A recorded step has no delivery that would have reported the true kind.
-                if let Some(kind) = message.true_kind(*from, blob.as_ref()) {
-                    self.0.true_kind(kind);
-                }
+                // A recorded step has no delivery that would have reported the label.
+                Watch::<P>::next_message(self, message, *from, blob.as_ref());
                 Happening::Step(input_kind::MESSAGE, Some(*from), message)
             }
             Input::Timer { timer } => Happening::Step(input_kind::TIMER, None, timer),
@@ -439,8 +439,10 @@ impl<P: Subject> Watch<P> for Relay<'_> {
         }
     }
 
-    fn true_kind(&mut self, kind: &'static str) {
-        self.0.true_kind(kind);
+    fn next_message(&mut self, message: &P::Message, from: NodeId, blob: Option<&seedbed_contract::Blob>) {
+        if let Some(label) = label_of(message, from, blob) {
+            self.0.label(label);
+        }
     }
 
     fn decoded(&mut self, life: Life, ordinal: u64) {

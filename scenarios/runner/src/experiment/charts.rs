@@ -2,7 +2,9 @@
 //! anything runs.
 
 use seedbed_contract::settings::{Problem, Spanned};
-use seedbed_reports::__private::{REQUEST_METRICS, share_axis, shown_unit, split_metrics, split_unit};
+use seedbed_reports::chart::share_axis;
+use seedbed_reports::requests::REQUEST_METRICS;
+use seedbed_reports::scale::{shown_unit, split_unit};
 use seedbed_reports::{BROKEN, Formula, Quantity, Role, Unit};
 use seedbed_sort::ColdSort;
 
@@ -21,8 +23,7 @@ pub(crate) fn drawn(experiment: &Experiment) -> impl Iterator<Item = &ChartSpec>
                 && !experiment.axes.contains(x)
         };
         let x = spec.x.iter().filter(is_over_metric);
-        let is_there = |text: &str| is_there(experiment, text);
-        spec.metrics().into_iter().all(is_there) && x.chain(values).all(|text| is_there(text))
+        spec.y.0.iter().chain(x).chain(values).all(|text| is_there(experiment, text))
     };
     experiment.scenario().chart.iter().filter(is_whole)
 }
@@ -69,16 +70,15 @@ impl Names<'_> {
         let along = chart.x.as_ref().filter(|_| chart.kind != Kind::Timeline && !is_over_time);
         let along = along.and_then(|x| self.along(chart, x));
         chart.group.iter().chain(&chart.panels).for_each(|axis| self.axis(axis));
-        let unit = match &chart.y {
-            Some(y) if is_over_time => self.shown(y, Self::series_unit),
-            Some(y) => self.common_unit(y),
-            None => None,
+        let unit = match chart.y.0.as_slice() {
+            [y] if is_over_time => self.shown(y, Self::series_unit),
+            metrics => self.common_unit(metrics),
         };
         // Successes and failures over time are counts of one run.
-        if let Some(y) = chart
-            .y
-            .as_ref()
-            .filter(|y| is_over_time && self.has_requests() && ["answered", "failed"].contains(&y.as_str()))
+        if let Some(y) =
+            chart.y.0.first().filter(|y| {
+                is_over_time && self.has_requests() && ["answered", "failed"].contains(&y.as_str())
+            })
             && chart.statistic != Statistic::Mean
         {
             let problem = Problem::new(
@@ -102,12 +102,13 @@ impl Names<'_> {
     }
 
     /// Checks the metrics of a chart, and gives the unit of the first one.
-    fn common_unit(&mut self, y: &Spanned<String>) -> Option<Unit> {
+    fn common_unit(&mut self, metrics: &[Spanned<String>]) -> Option<Unit> {
         let mut first: Option<Unit> = None;
-        for metric in split_metrics(y) {
-            let own = self.shown(&Spanned { span: y.span, value: metric.to_owned() }, Self::formula)?;
+        for metric in metrics {
+            let own = self.shown(metric, Self::formula)?;
             if let Err(problem) = share_axis(first.get_or_insert_with(|| own.clone()), &own) {
-                let problem = Problem::new(y.span, format!("`{metric}` does not fit: {problem}"));
+                let problem =
+                    Problem::new(metric.span, format!("`{}` does not fit: {problem}", metric.value));
                 self.problems.push(problem.help("give it a chart of its own"));
             }
         }

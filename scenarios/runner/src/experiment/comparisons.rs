@@ -1,7 +1,7 @@
 //! What a `[[comparison]]` may name, and what it asks of the report.
 
-use seedbed_contract::__private::{by_roles, direction_of_policy, election_metrics};
 use seedbed_contract::Better;
+use seedbed_contract::leadership::{by_roles, election_metrics};
 use seedbed_contract::settings::Problem;
 use seedbed_reports::{Direction, PairedComparison};
 
@@ -16,7 +16,7 @@ impl Experiment {
     #[must_use]
     pub fn comparisons(&self) -> Vec<PairedComparison> {
         let mut rows = Vec::new();
-        for spec in &self.comparisons {
+        for spec in &self.scenario().comparison {
             let first = self.points[0].labels.iter().find(|(axis, _)| *axis == spec.axis.value);
             let (axis, first) = first.expect("reading the experiment has checked the axis");
             // `--set` may have left out the protocol or the policy that has a metric.
@@ -53,11 +53,11 @@ impl Experiment {
 /// Asks the owner of a metric, since a name alone says nothing. `None` if the point does not have the metric.
 fn declared_direction(ready: &dyn Ready, name: &str) -> Option<Better> {
     let Some(metric) = ready.metrics().into_iter().find(|metric| metric.name == name) else {
-        let additions = ready.additions();
-        if let Some(split) = additions.splits.iter().find(|split| split.metric == name) {
+        let measurements = ready.measurements();
+        if let Some(split) = measurements.splits.iter().find(|split| split.metric == name) {
             return Some(ready.directions().of(&split.whole).unwrap_or(Better::Neither));
         }
-        let is_latency = additions.latencies.iter().any(|part| part.metric == name);
+        let is_latency = measurements.latencies.iter().any(|part| part.metric == name);
         return if is_latency { Some(Better::Lower) } else { metrics::direction(name) };
     };
     if metric == metrics::THROUGHPUT {
@@ -67,7 +67,7 @@ fn declared_direction(ready: &dyn Ready, name: &str) -> Option<Better> {
     let (of_elections, directions) = election_metrics();
     let is_of_elections = of_elections.iter().any(|it| [*it, by_roles(*it)].contains(&metric));
     let inherited = if is_of_elections { directions.of(name) } else { None };
-    let declared = direction_of_policy(&ready.policies(), name).or_else(|| ready.directions().of(name));
+    let declared = ready.policies().direction_of(name).or_else(|| ready.directions().of(name));
     Some(declared.or(inherited).unwrap_or(Better::Neither))
 }
 

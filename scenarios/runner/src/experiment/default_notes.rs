@@ -8,10 +8,12 @@ use super::{Experiment, Point};
 use crate::registry::Registry;
 use crate::registry::guests::table_name;
 
-/// One note for each default policy, or limit of the model, that the reader of the results should know of. They are not warnings.
-#[must_use]
-pub fn default_notes(experiment: &Experiment) -> &[&'static str] {
-    &experiment.default_notes
+impl Experiment {
+    /// One note for each default policy, or limit of the model, that the reader of the results should know of. They are not warnings.
+    #[must_use]
+    pub fn default_notes(&self) -> &[&'static str] {
+        &self.default_notes
+    }
 }
 
 /// The [notes](Decision::default_note) of the decisions that every point with clients leaves to the default.
@@ -38,7 +40,7 @@ pub(super) fn of(points: &[Point], registry: &Registry) -> Vec<&'static str> {
 /// The built-in policies of `[policy]` have become parameters by now. Commands may have a key of the same name.
 fn chooses(point: &Point, decision: &Decision) -> bool {
     let scenario = &point.scenario;
-    if point.ready.additions().policy().choice(decision.kind).is_some() {
+    if point.scenario.policy.choice(decision.kind).is_some() {
         return true;
     }
     let Some(Key::Param(key) | Key::Command(key)) = decision.key else { return false };

@@ -294,14 +294,15 @@ impl Keys<'_> {
                     );
                 }
             }
-            let selected = match &workload.to.value {
+            let to = workload.target();
+            let selected = match &to.value {
                 Selector::Random(count) | Selector::RandomOf(count, _) => *count as usize,
                 to => fixed_without_map(self.scenario, to).map_or(1, |nodes| nodes.len()),
             };
-            let name = format!("all but one node of `to = \"{}\"` in a workload", workload.to.value);
+            let name = format!("all but one node of `to = \"{}\"` in a workload", to.value);
             let why = "each command goes only to the selected node with the lowest index";
             self.ignored.note(
-                workload.to.span,
+                to.span,
                 name,
                 selected > 1 && workload.quorum == 1 && workload.attempts == 1,
                 why,
@@ -354,18 +355,14 @@ impl Keys<'_> {
     fn checks(&mut self, point: &Point) {
         let end = self.scenario.run.duration + self.scenario.run.heal;
         for (index, check) in self.scenario.check.iter().enumerate() {
-            self.key(
-                &format!("check.{index}.from"),
-                check.always.is_none() || check.stays(),
-                "it works only with `always`",
-            );
+            self.key(&format!("check.{index}.from"), check.always.is_none(), "it works only with `always`");
             let Some(written) = self.document.find(&format!("check.{index}")) else { continue };
             let name = format!("the check `{}`", check.label());
             if point.checks.iter().any(|named| named.index == Some(index)) {
                 let is_late = check.always.is_some() && check.from >= end;
                 let why = format!("`from` is not before the end of the run at {end}");
                 self.ignored.note(written.span, name, is_late, &why);
-            } else if !self.ignored.is_narrowed && point.unchecked.is_empty() {
+            } else if !self.ignored.is_narrowed && point.scenario.unchecked.is_empty() {
                 self.ignored.note(written.span, name, true, "no point fits its `protocol` and `only`");
             }
         }

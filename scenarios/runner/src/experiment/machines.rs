@@ -38,14 +38,16 @@ pub fn load_for_machines(
     Experiment::read_for(&Source::open(path)?, registry, request, Some(cluster))
 }
 
-/// Such an experiment with all its files, for [`unpack_experiment`] on another machine.
-#[must_use]
-pub fn pack_experiment(experiment: &Experiment) -> Vec<u8> {
-    let machines = experiment.machines.as_ref().expect("`load_for_machines` has made the experiment");
-    postcard::to_allocvec(&machines.sent).expect("texts can be encoded")
+impl Experiment {
+    /// Such an experiment with all its files, for [`unpack_experiment`] on another machine.
+    #[must_use]
+    pub fn pack(&self) -> Vec<u8> {
+        let machines = self.machines.as_ref().expect("`load_for_machines` has made the experiment");
+        postcard::to_vec(&machines.sent).expect("texts can be encoded")
+    }
 }
 
-/// The experiment that [`pack_experiment`] has packed.
+/// The experiment that [`Experiment::pack`] has packed.
 ///
 /// # Errors
 /// If this machine cannot read it, for example because it lacks a Python package.
@@ -61,20 +63,22 @@ pub fn unpack_experiment(packed: &[u8], registry: &Registry) -> Result<Experimen
     Document::parse(&path.to_string_lossy(), &text).and_then(read).map_err(|report| report.render(false))
 }
 
-/// Sets what the report says about the round trips and the clocks.
-pub fn describe_machines(experiment: &Experiment, text: &str) {
-    if let Some(machines) = &experiment.machines {
-        text.clone_into(&mut machines.measured.lock().unwrap_or_else(PoisonError::into_inner));
+impl Experiment {
+    /// Sets what the report says about the round trips and the clocks.
+    pub fn describe_machines(&self, text: &str) {
+        if let Some(machines) = &self.machines {
+            text.clone_into(&mut machines.measured.lock().unwrap_or_else(PoisonError::into_inner));
+        }
     }
-}
 
-/// The text of a scenario file that simulates the experiment with further keys. Like the copy of the scenario, it belongs into the
-/// result folder.
-#[must_use]
-pub fn simulated_copy(experiment: &Experiment, further: &[(String, Value)]) -> String {
-    let further = further.iter().map(|(key, value)| (key.clone(), value.to_string()));
-    let sets: Vec<Set> = experiment.request.sets.iter().cloned().chain(further).collect();
-    experiment.text_of_copy(&sets, Engine::Sim)
+    /// The text of a scenario file that simulates the experiment with further keys. Like the copy of the scenario, it belongs into the
+    /// result folder.
+    #[must_use]
+    pub fn simulated_copy(&self, further: &[(String, Value)]) -> String {
+        let further = further.iter().map(|(key, value)| (key.clone(), value.to_string()));
+        let sets: Vec<Set> = self.request.sets.iter().cloned().chain(further).collect();
+        self.text_of_copy(&sets, Engine::Sim)
+    }
 }
 
 /// Refuses a sweep whose points differ in a key that does not apply.

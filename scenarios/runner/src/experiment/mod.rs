@@ -2,12 +2,12 @@
 
 pub(crate) mod charts;
 mod comparisons;
-pub(crate) mod copy;
+pub mod copy;
 pub(crate) mod default_notes;
 pub(crate) mod fingerprint;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
-pub(crate) mod machines;
+pub mod machines;
 pub(crate) mod memory;
 mod model_remarks;
 pub(crate) mod named_check;
@@ -15,10 +15,10 @@ mod of_servers;
 mod policies;
 pub(crate) mod readings;
 pub(crate) mod references;
-pub(crate) mod result_folders;
-pub(crate) mod server_figures;
+pub mod result_folders;
+pub mod server_figures;
 pub(crate) mod sets;
-pub(crate) mod source;
+pub mod source;
 mod spelling;
 pub(crate) mod stored;
 mod unused_keys;
@@ -29,10 +29,10 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
 
-use seedbed_contract::__private::RequestKind;
 use seedbed_contract::Metric;
 use seedbed_contract::ordered::OrderedSet;
-use seedbed_contract::settings::{Problem, Problems, Setting, Spanned, StoredValue, Value};
+use seedbed_contract::request_kind::RequestKind;
+use seedbed_contract::settings::{Problem, Problems, Setting, Spanned, Value};
 use seedbed_sim::distribution::Files;
 
 use self::copy::{Asked, Remembered};
@@ -55,15 +55,13 @@ use crate::format::{self, Axis, Document, NOWHERE, Report, expand_beside};
 use crate::plan::checks;
 use crate::plan::metrics::{self, Column, Measured};
 use crate::plan::prepare::unknown_figure;
-use crate::plan::{WorkloadKind, latencies, splits};
+use crate::plan::{Measurements, WorkloadKind, latencies, splits};
 use crate::registry::Registry;
 use crate::registry::entry::declarations;
 use crate::registry::guests::GuestName;
 use crate::registry::mixed::Mix;
 use crate::registry::policies::refuse_outside_simulator;
-use crate::scenario::{
-    Additions, ComparisonSpec, Rule, RunSpec, SEEDS_MAX, Scenario, ScenarioFile, Unchecked,
-};
+use crate::scenario::{Rule, RunSpec, SEEDS_MAX, Scenario};
 
 /// Which seeds: `N` for 0 to N-1, or `A..B`.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -136,9 +134,6 @@ pub struct Experiment {
     default_notes: Vec<&'static str>,
     /// The limits of the model that bear on its figures.
     pub(crate) model_notes: Vec<&'static str>,
-    comparisons: Vec<ComparisonSpec>,
-    /// Replaces the name of the scenario in the labels for LaTeX, unless it is empty.
-    pub(crate) label_prefix: String,
     /// The checks that cannot apply at any point that has them.
     pub(crate) inapplicable_checks: Vec<&'static str>,
     /// How it has read these files.
@@ -159,14 +154,12 @@ pub struct Point {
     pub(crate) arguments: Vec<Set>,
     /// The keys that the sweep sets here.
     pub(crate) overlay: Vec<Set>,
-    /// The scenario here.
+    /// The scenario here. Its `unchecked` has only the entries for this point, and its `policy` only the custom policies.
     pub scenario: Scenario,
     /// Ready to run.
     pub ready: Arc<dyn Ready>,
     /// What its rules are called, in the order of [`Ready::rules`].
     pub(crate) checks: Vec<NamedCheck>,
-    /// The safety checks that are left out here.
-    pub(crate) unchecked: Vec<Unchecked>,
     /// What the protocol cannot keep.
     pub(crate) caveats: &'static [&'static str],
     /// Whether the protocol has the condition `all-done`.
@@ -177,11 +170,10 @@ pub struct Point {
 }
 
 impl Point {
-    /// Whether its protocol or one of its policies is a [guest](crate::run::guests).
+    /// Whether its protocol or one of its policies is a [guest](crate::registry::guests).
     #[must_use]
     pub fn has_guests(&self) -> bool {
-        GuestName::parse(&self.scenario.protocol).is_some()
-            || self.ready.additions().policy().guest().is_some()
+        GuestName::parse(&self.scenario.protocol).is_some() || self.scenario.policy.guest().is_some()
     }
 }
 
@@ -224,9 +216,8 @@ impl Experiment {
         request: Request,
         cluster: Option<&str>,
     ) -> Result<Self, Report> {
-        let document = source.document(registry.library())?;
+        let mut document = source.document(registry.library())?;
         let text: Arc<str> = copy::original(&copy::with_line_feeds(&document.text())).into();
-        let mut document = document.with_aliases(registry.key_names().older.clone());
         let asked = part::<Asked>(&document, copy::KEY)?;
         document.remove(copy::KEY);
         let copy_of = asked.as_ref().map(|asked| PathBuf::from(&asked.file));
@@ -273,53 +264,54 @@ impl Experiment {
         // They have been read: no point needs a copy.
         ["sweep", "quick"].iter().for_each(|key| document.remove(key));
         let (mut points, mut columns) = (Vec::new(), Vec::new());
-        let mut first_file = None;
+        // A point keeps only its own entries, but those for no point at all must be checked, too.
+        let mut unchecked = None;
         let mut mixes = OrderedSet::new();
         let mut at = |point: &format::Point| {
             let mut document = assigned.at(&document, point, registry)?;
             document.edit(|root| spelling.apply(root))?;
             of_servers::complete(&mut document, &assigned.axes, point)?;
-            if is_stored {
-                document.edit(|root| {
-                    has_old_stays |= stored::renew_stays(root);
-                    Ok(())
-                })?;
-            }
-            let mut file = document.read::<ScenarioFile>()?;
-            first_file.get_or_insert_with(|| file.clone());
-            let scenario = &file.scenario;
+            document.edit(|root| {
+                stored::rename_keys(root, is_stored);
+                has_old_stays |= is_stored && stored::renew_stays(root);
+                Ok(())
+            })?;
+            let mut scenario = document.read::<Scenario>()?;
+            unchecked.get_or_insert_with(|| scenario.unchecked.clone());
             load_guest(&scenario.protocol).map_err(|problem| document.report(problem.into()))?;
-            if let Some(mix) = Mix::of(scenario)
+            if let Some(mix) = Mix::of(&scenario)
                 && !mixes.contains(&mix)
             {
                 registry
-                    .load_mix(scenario, &source.files.folder, &files)
+                    .load_mix(&scenario, &source.files.folder, &files)
                     .map_err(|problem| document.report(problem.into()))?;
                 mixes.insert(mix);
             }
             if request.engine == Engine::Real {
                 if let Some(entry) = registry.find(&scenario.protocol)
-                    && !file.policy.suits_real_experiment(entry)
+                    && !scenario.policy.suits_real_experiment(entry)
                 {
-                    refuse_outside_simulator(registry, entry, &file.policy)
+                    refuse_outside_simulator(registry, entry, &scenario.policy)
                         .map_err(|problem| document.report(problem.into()))?;
                 }
-                if let Some(condition) = &file.end_when {
+                if let Some(condition) = &scenario.run.end_when {
                     let problem = Problem::new(condition.span, "the real engine cannot end a run early");
                     let help = "remove the key, or run the scenario with `--engine sim`";
                     return Err(document.report(problem.help(help).into()));
                 }
-                crate::registry::refuse::refuse(scenario, document.root(), registry, cluster.is_some())
+                crate::registry::refuse::refuse(&scenario, document.root(), registry, cluster.is_some())
                     .map_err(|problems| document.report(problems))?;
             }
             if cluster.is_some() {
                 // The clients are as far from the nodes as the command is.
-                file.scenario.workload.groups.iter_mut().for_each(|workload| workload.access = None);
+                scenario.workload.groups.iter_mut().for_each(|workload| workload.access = None);
             }
-            policies.resolve(&mut file, &mut ignored).map_err(|problem| document.report(problem.into()))?;
+            policies
+                .resolve(&mut scenario, &mut ignored)
+                .map_err(|problem| document.report(problem.into()))?;
             let of_policies = policies.metrics.iter().copied().map(Column::of);
             let of_all_points: Vec<Column> = measured.iter().copied().chain(of_policies).collect();
-            let made = make(file, point, &document, registry, &files, &of_all_points, &mut columns)
+            let made = make(scenario, point, &document, registry, &files, &of_all_points, &mut columns)
                 .map_err(|problems| document.report(problems))?;
             if let Some((key, why)) = made.ready.unreal().filter(|_| request.engine == Engine::Real) {
                 let problem = crate::registry::refuse::refuse_workload(document.root(), key, &why);
@@ -362,8 +354,8 @@ impl Experiment {
             metrics::give_way_to_axis(&mut columns, axis.name());
             metrics::give_way_to_axis(&mut measured, axis.name());
         }
-        let first_file = first_file.expect("a sweep has at least one point");
-        references::check(first, &first_file, &assigned.axes, &labels, &points, &measured, registry)
+        let unchecked = unchecked.unwrap_or_default();
+        references::check(first, &unchecked, &assigned.axes, &labels, &points, &measured, registry)
             .map_err(|problems| document.report(problems))?;
         let seeds = seeds(&document, &request, &first.run, points.len())
             .map_err(|problem| document.report(problem.into()))?;
@@ -415,8 +407,6 @@ impl Experiment {
             warnings,
             unused_keys,
             ignored_swept_keys,
-            comparisons: first_file.comparison,
-            label_prefix: first_file.label_prefix,
             inapplicable_checks: of_model.inapplicable_checks,
             readings,
             replaced_metrics,
@@ -474,8 +464,8 @@ impl Experiment {
 
     /// Whether it also fails on a violation of an unnamed safety check, and on a named check that no run could judge.
     #[must_use]
-    pub fn is_strict(&self) -> bool {
-        self.points[0].ready.additions().strict
+    pub(crate) fn is_strict(&self) -> bool {
+        self.scenario().strict
     }
 
     /// The scenario at its first point.
@@ -611,7 +601,7 @@ fn seeds(
 pub const RUNS_MAX: u64 = 1_000_000;
 
 fn make(
-    file: ScenarioFile,
+    mut scenario: Scenario,
     point: &format::Point,
     document: &Document,
     registry: &Registry,
@@ -619,20 +609,6 @@ fn make(
     of_all_points: &[Column],
     columns: &mut Vec<Column>,
 ) -> Result<Point, Problems> {
-    let ScenarioFile {
-        mut scenario,
-        strict,
-        mut unchecked,
-        crash_stop,
-        crash_at_most,
-        policy,
-        comparison: _,
-        label_prefix: _,
-        end_when,
-        step_limit,
-        upgrade,
-        retransmit,
-    } = file;
     let protocol = &scenario.protocol;
     let Some(entry) = registry.entry_of(&scenario) else {
         let unknown = Problem::unknown(protocol.span, "protocol", protocol, registry.names_and_aliases());
@@ -643,7 +619,7 @@ fn make(
         }
         return Err(crate::library::with_advice(unknown, registry.library().elsewhere()).into());
     };
-    let bound = registry.bind(entry, &policy)?;
+    let bound = registry.bind(entry, &scenario.policy)?;
     let entry = bound.entry();
     let params = registry.params(protocol, scenario.params.as_ref());
     for own in scenario.class.iter_mut().filter_map(|class| class.params.as_mut()) {
@@ -651,25 +627,26 @@ fn make(
     }
     invariants::add_to(&mut scenario, entry);
     // A policy may be asked already, such as a chunker that cuts the files of the scenario.
-    let real_limit = step_limit.map(|limit| std::time::Duration::from_nanos(limit.as_nanos()));
+    let real_limit = scenario.run.step_limit.map(|limit| std::time::Duration::from_nanos(limit.as_nanos()));
     let _context = RunContext { step_limit: real_limit, ..RunContext::default() }.enter();
+    let unchecked_anywhere = scenario.unchecked.clone();
+    let mut left_out = OrderedSet::new();
+    scenario.unchecked.retain(|it| {
+        it.applies(&scenario.protocol, &point.labels) && left_out.insert(it.check.value.clone())
+    });
     let mut ready = entry.prepare(&scenario, &params, files)?;
-    let is_left_out = |name: &str| unchecked.iter().any(|it| it.check.value == name);
+    let is_left_out = |name: &str| unchecked_anywhere.iter().any(|it| it.check.value == name);
     if crate::registry::servers::name_asked_checks(&mut scenario, &*ready, is_left_out) {
         ready = entry.prepare(&scenario, &params, files)?;
     }
     crate::registry::servers::add_timeline(&mut scenario, &*ready);
-    let mut left_out = OrderedSet::new();
-    unchecked.retain(|it| {
-        it.applies(&scenario.protocol, &point.labels) && left_out.insert(it.check.value.clone())
-    });
     let declared = declarations(entry);
-    checks::refuse_unknown(&unchecked, &scenario, &declared)?;
-    if let Some(condition) = &end_when {
+    checks::refuse_unknown(&scenario, &declared)?;
+    if let Some(condition) = &scenario.run.end_when {
         checks::refuse_end_when(condition, &scenario, &declared)?;
     }
     let versions = ready.earlier_versions();
-    if let Some(upgrade) = upgrade.as_ref().filter(|upgrade| !versions.contains(&upgrade.pair().0)) {
+    if let Some(upgrade) = scenario.run.upgrade.as_ref().filter(|upgrade| !versions.contains(&upgrade.from)) {
         let problem =
             Problem::new(upgrade.span, format!("this scenario cannot run as version {}", upgrade.from));
         return Err(match versions.is_empty() {
@@ -685,7 +662,7 @@ fn make(
     TakenNames { listed: &listed, labels: &point.labels, of_earlier_points: columns }
         .refuse(&scenario, &params, &*ready)?;
     let mut own_columns = server_figures::columns(&*ready, listed, &point.labels);
-    policies::refuse_taken_metrics(entry, &policy, &own_columns)?;
+    policies::refuse_taken_metrics(entry, &scenario.policy, &own_columns)?;
     let mut latencies = latencies::parts(&scenario, document.root(), entry.request_kinds());
     // A protocol's or a policy's own metric keeps its name.
     let is_free = |name: &str| {
@@ -708,22 +685,8 @@ fn make(
         return Err(problem.into());
     }
     add_columns(columns, own_columns);
-    let policy = policy.write().as_ref().map(StoredValue::from);
-    let end_when = end_when.map(|condition| condition.value);
-    ready.amend(&Additions {
-        strict,
-        unchecked: left_out.into_iter().collect(),
-        crash_stop,
-        crash_at_most,
-        final_conditions: checks::final_conditions(&scenario, &point.labels),
-        policy,
-        end_when,
-        step_limit,
-        upgrade: upgrade.map(|upgrade| upgrade.pair()),
-        retransmit,
-        latencies,
-        splits,
-    });
+    let final_conditions = checks::final_conditions(&scenario, &point.labels);
+    ready.set_measurements(Measurements { final_conditions, latencies, splits });
     let (labels, arguments) = (point.labels.clone(), point.arguments.clone());
     // `--set` may have replaced what the sweep sets.
     let overlay = point
@@ -734,7 +697,7 @@ fn make(
     let checks = named_check::named(&scenario, &declared, &*ready, &labels);
     // Labels choose the checks of a point, and a formula may compute with them. Nothing else in a run depends on them.
     let roles: Vec<_> = checks.iter().map(|check| (&check.label, check.role)).collect();
-    let left_out: Vec<&str> = unchecked.iter().map(|it| it.check.as_str()).collect();
+    let left_out: Vec<&str> = scenario.unchecked.iter().map(|it| it.check.as_str()).collect();
     let has_formula =
         ready.rules().iter().any(|rule| matches!(rule, Rule::Metric(bound) if bound.has_formula()));
     let of_labels = format!("{roles:?} {left_out:?} {:?}", has_formula.then_some(&labels));
@@ -746,7 +709,7 @@ fn make(
     let is_custom = |name: &str| {
         ready.policies().identities().any(|it| it.name == name) && ready_made().all(|it| it.name != name)
     };
-    for name in ready.additions().policy().names() {
+    for name in scenario.policy.names() {
         if GuestName::parse(name).is_some() || is_custom(name) {
             users_code.push(name.value.clone());
         }
@@ -758,7 +721,6 @@ fn make(
         overlay,
         ready: ready.into(),
         checks,
-        unchecked,
         caveats: entry.caveats(),
         can_end_when_done: declared.conditions.iter().any(|condition| condition.name == "all-done"),
         fingerprint,

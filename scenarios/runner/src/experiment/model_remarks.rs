@@ -1,6 +1,6 @@
 //! What the reader of an experiment should know of the model at any of its points.
 
-use seedbed_contract::__private::ModelRemarks;
+use seedbed_contract::hardware::ModelRemarks;
 use seedbed_contract::ordered::OrderedSet;
 
 use super::Point;

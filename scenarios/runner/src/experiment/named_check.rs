@@ -42,10 +42,9 @@ pub(crate) fn named(
     };
     let plain =
         |rule: &Rule, role| NamedCheck { index: None, label: rule.to_string(), about: about(rule), role };
-    let additions = ready.additions();
     let rules = ready.rules();
     let mut written =
-        written(scenario).filter(|(_, check)| check.rule().is_some_and(|rule| !additions.leaves_out(&rule)));
+        written(scenario).filter(|(_, check)| check.rule().is_some_and(|rule| !scenario.leaves_out(&rule)));
     let of_rule = |(place, rule): (usize, &Rule)| match written.next() {
         Some((index, check)) if check.is_at(labels) => {
             let role = match check.expect {

@@ -8,9 +8,7 @@ use std::path::Path;
 use seedbed_contract::Metric;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::policy::{Decision, Definition, Key};
-use seedbed_contract::settings::{
-    Aliases, Fields, Node, Problem, Problems, Shape, Span, Spanned, Table, Value,
-};
+use seedbed_contract::settings::{Fields, Node, Problem, Problems, Shape, Span, Spanned, Table, Value};
 use seedbed_sim::distribution::Files;
 
 use super::Point;
@@ -22,7 +20,7 @@ use crate::registry::Registry;
 use crate::registry::entry::Entry;
 use crate::registry::guests::{GuestName, table_name};
 use crate::registry::policies::{decision_of, help_on_unused_params};
-use crate::scenario::{PolicyChoice, PolicySpec, Scenario, ScenarioFile};
+use crate::scenario::{PolicyChoice, PolicySpec, Scenario};
 
 /// The policies that an experiment has named so far.
 pub(super) struct NamedPolicies<'a> {
@@ -80,10 +78,10 @@ impl<'a> NamedPolicies<'a> {
     }
 
     /// Applies the built-in policies of a point to its scenario. Only the custom ones stay in `[policy]`, with their own parameters.
-    pub(super) fn resolve(&mut self, file: &mut ScenarioFile, ignored: &mut Ignored) -> Result<(), Problem> {
+    pub(super) fn resolve(&mut self, scenario: &mut Scenario, ignored: &mut Ignored) -> Result<(), Problem> {
         // An unknown protocol is reported when the point is made.
-        let Some(entry) = self.registry.find(&file.scenario.protocol) else { return Ok(()) };
-        let written = std::mem::take(&mut file.policy);
+        let Some(entry) = self.registry.find(&scenario.protocol) else { return Ok(()) };
+        let written = std::mem::take(&mut scenario.policy);
         let of_params =
             written.params.entries().iter().map(|it| Spanned { span: it.span, value: it.key.clone() });
         for kind in written.choices.iter().map(|choice| choice.kind.clone()).chain(of_params) {
@@ -96,19 +94,19 @@ impl<'a> NamedPolicies<'a> {
                 && let Some(definition) = self.find(&decision, &choice.name)?
             {
                 taken = keys_of(&definition.params);
-                file.policy.choices.push(choice.clone());
+                scenario.policy.choices.push(choice.clone());
             }
             if let Some(params) = written.params.find(decision.kind) {
                 let own = self.own_params(&decision, params, &taken, ignored);
                 if !own.is_empty() {
-                    file.policy.params.insert(
+                    scenario.policy.params.insert(
                         decision.kind,
                         params.span,
                         Node { span: params.span, value: Value::Table(own) },
                     );
                 }
             }
-            apply_to_older_keys(&decision, choice, entry, &mut file.scenario, ignored)?;
+            apply_to_parameters(&decision, choice, scenario, ignored)?;
         }
         Ok(())
     }
@@ -220,18 +218,14 @@ pub(super) fn refuse_taken_metrics(
 }
 
 /// Writes the name of a built-in policy to the key that chooses it, and notes which keys `[policy]` leaves without effect.
-fn apply_to_older_keys(
+fn apply_to_parameters(
     decision: &Decision,
     choice: Option<&PolicyChoice>,
-    entry: &dyn Entry,
     scenario: &mut Scenario,
     ignored: &mut Ignored,
 ) -> Result<(), Problem> {
     let name = choice.map(|choice| &choice.name);
     let built_in = name.filter(|name| decision.is_built_in(name));
-    // Collecting them takes time at every point, and only a point with a policy needs them.
-    let aliases =
-        if name.is_some() { Aliases::of([entry.params(), entry.load()]) } else { Aliases::default() };
     let why = format!("`policy.{}` replaces it", decision.kind);
     for key in decision.key.iter().chain(&decision.tuned_by) {
         let (Key::Param(path) | Key::Command(path)) = *key else { continue };
@@ -239,7 +233,7 @@ fn apply_to_older_keys(
         if let Some(name) = to_write {
             add_tables(scenario, *key, name.span);
         }
-        let tables = tables_with(scenario, *key, &aliases);
+        let tables = tables_with(scenario, *key);
         if let Some(name) = to_write {
             ignored.note(
                 name.span,
@@ -249,7 +243,7 @@ fn apply_to_older_keys(
             );
         }
         for table in tables {
-            if let Some(written) = format::find_path(table, path, &aliases) {
+            if let Some(written) = format::find_path(table, path) {
                 let is_replaced = match to_write {
                     Some(name) => written.text() != Some(name.as_str()),
                     None => name.is_some() && built_in.is_none(),
@@ -262,7 +256,7 @@ fn apply_to_older_keys(
                 }
             }
             if let Some(name) = to_write {
-                format::set_path(table, path, name, &aliases)?;
+                format::set_path(table, path, name)?;
             }
         }
     }
@@ -281,7 +275,7 @@ fn add_tables(scenario: &mut Scenario, key: Key, span: Span) {
 }
 
 /// The tables of a scenario from which the protocol would read this key.
-fn tables_with<'s>(scenario: &'s mut Scenario, key: Key, aliases: &Aliases) -> Vec<&'s mut Node> {
+fn tables_with<'s>(scenario: &'s mut Scenario, key: Key) -> Vec<&'s mut Node> {
     let Key::Param(path) = key else {
         return scenario
             .workload
@@ -292,7 +286,7 @@ fn tables_with<'s>(scenario: &'s mut Scenario, key: Key, aliases: &Aliases) -> V
     };
     // The table of a protocol or a class replaces a shared parameter as a whole.
     let parameter = path.split('.').next().unwrap_or(path);
-    let has_parameter = |table: &Node| format::find_path(table, parameter, aliases).is_some();
+    let has_parameter = |table: &Node| format::find_path(table, parameter).is_some();
     let protocol = table_name(&scenario.protocol);
     let in_force = |params: &'s mut Node| -> Option<&'s mut Node> {
         if !params.table()?.find(protocol).is_some_and(has_parameter) {
@@ -321,8 +315,8 @@ fn keys_of(shape: &Shape) -> OrderedSet<String> {
 }
 
 fn names_in(fields: &Fields) -> OrderedSet<String> {
-    let plain = fields.plain.iter().flat_map(|field| field.aliases.iter().chain([&field.name]));
-    let tags = fields.tagged.iter().flat_map(|tagged| tagged.aliases.iter().chain([&tagged.tag]));
+    let plain = fields.plain.iter().map(|field| &field.name);
+    let tags = fields.tagged.iter().map(|tagged| &tagged.tag);
     let variants = fields.tagged.iter().flat_map(|tagged| &tagged.variants);
     plain.chain(tags).cloned().chain(variants.flat_map(|variant| names_in(&variant.fields))).collect()
 }

@@ -48,23 +48,25 @@ impl Readings {
     }
 }
 
-/// For `seedbed check`: a paragraph for each way in which a file is read.
-#[must_use]
-pub fn show_inputs(experiment: &Experiment) -> String {
-    let paragraph = |(name, reading): (&String, &Reading)| -> String {
-        let details = reading.details.iter().map(|detail| format!("    {detail}"));
-        let lines = std::iter::once(format!("  {name}: {reading}")).chain(details);
-        // The cells of a file must not control the terminal.
-        lines.map(|line| line.replace(char::is_control, " ") + "\n").collect()
-    };
-    experiment.readings.all().map(paragraph).collect::<OrderedSet<_>>().into_iter().collect()
-}
+impl Experiment {
+    /// For `seedbed check`: a paragraph for each way in which a file is read.
+    #[must_use]
+    pub fn show_inputs(&self) -> String {
+        let paragraph = |(name, reading): (&String, &Reading)| -> String {
+            let details = reading.details.iter().map(|detail| format!("    {detail}"));
+            let lines = std::iter::once(format!("  {name}: {reading}")).chain(details);
+            // The cells of a file must not control the terminal.
+            lines.map(|line| line.replace(char::is_control, " ") + "\n").collect()
+        };
+        self.readings.all().map(paragraph).collect::<OrderedSet<_>>().into_iter().collect()
+    }
 
-/// The guesses of the readers that may be wrong.
-#[must_use]
-pub fn doubts_of_inputs(experiment: &Experiment) -> OrderedSet<String> {
-    let readings = experiment.readings.all();
-    readings
-        .flat_map(|(name, reading)| reading.doubts.iter().map(move |doubt| format!("{name}: {doubt}")))
-        .collect()
+    /// The guesses of the readers that may be wrong.
+    #[must_use]
+    pub fn doubts_of_inputs(&self) -> OrderedSet<String> {
+        let readings = self.readings.all();
+        readings
+            .flat_map(|(name, reading)| reading.doubts.iter().map(move |doubt| format!("{name}: {doubt}")))
+            .collect()
+    }
 }

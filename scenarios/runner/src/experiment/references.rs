@@ -10,7 +10,7 @@ use crate::format::Axis;
 use crate::plan::metrics::Column;
 use crate::plan::prepare::figures;
 use crate::registry::Registry;
-use crate::scenario::{Check, Scenario, ScenarioFile, TableSpec};
+use crate::scenario::{Check, Scenario, TableSpec, Unchecked};
 
 /// The axes of a sweep, each with the labels that can be named.
 pub(super) type Labels = OrderedMap<String, Vec<String>>;
@@ -37,7 +37,7 @@ pub(crate) struct Names<'a> {
 /// Checks the names of axes, and everything that refers to axes, their labels, metrics and protocols.
 pub(crate) fn check(
     scenario: &Scenario,
-    file: &ScenarioFile,
+    unchecked: &[Unchecked],
     axes: &[Axis],
     labels: &Labels,
     points: &[Point],
@@ -76,10 +76,10 @@ pub(crate) fn check(
     scenario.answer.0.iter().for_each(|part| names.answer(part));
     scenario.chart.iter().for_each(|chart| names.chart(chart));
     scenario.table.iter().for_each(|table| names.table(table));
-    names.comparisons(&file.comparison);
+    names.comparisons(&scenario.comparison);
     scenario.check.iter().for_each(|check| names.check(check, registry));
     let protocols: Vec<&str> = registry.names().collect();
-    for unchecked in &file.unchecked {
+    for unchecked in unchecked {
         unchecked.protocol.iter().for_each(|name| names.known(name, "protocol", &protocols));
         unchecked.only.iter().for_each(|(axis, label)| names.label(axis, label));
     }

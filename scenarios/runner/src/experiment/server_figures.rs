@@ -2,7 +2,8 @@
 
 use seedbed_contract::settings::{Node, Problem};
 use seedbed_contract::{Metric, MetricKind};
-use seedbed_reports::__private::{PACKETS, main_metrics_row};
+use seedbed_reports::chart::PACKETS;
+use seedbed_reports::main_metrics::main_metrics_row;
 use seedbed_reports::{About, BROKEN, Section};
 
 use super::Point;

@@ -24,7 +24,7 @@ pub struct Source {
 
 impl Source {
     /// Reads a file or standard input (`-`). Where no such file exists, the path stands for a built-in scenario, which
-    /// [`Experiment::read`](crate::run::Experiment::read) looks up in the built-in scenarios of its registry.
+    /// [`Experiment::read`](crate::experiment::Experiment::read) looks up in the built-in scenarios of its registry.
     ///
     /// # Errors
     /// If the file cannot be read, or is not TOML.

@@ -1,9 +1,9 @@
 //! Scenarios that Seedbed has stored, perhaps in an earlier release: saved findings, and the copies in result folders.
 
-use seedbed_contract::settings::{Node, Value};
+use seedbed_contract::settings::{Node, Span, Table, Value, read};
+use seedbed_sim::distribution::DistributionSpec;
 
 use super::Experiment;
-use crate::scenario::additions::spell_stays;
 
 /// A saved finding begins with this, and the name of its check.
 pub(crate) const FINDING: &str = "# Violates ";
@@ -11,13 +11,89 @@ pub(crate) const FINDING: &str = "# Violates ";
 pub(super) const OLD_STAYS: &str = "a check has both `always` and `eventually`. This stored scenario reads that as `eventually` with \
                                     `stays = true`, and does not judge `always`: write two checks to judge both";
 
-/// Earlier releases have read `always` beside `eventually` as `stays`. Rewrites such checks, and returns whether there were any.
-pub(super) fn renew_stays(root: &mut Node) -> bool {
-    match &mut root.value {
-        Value::Table(root) => spell_stays(root),
-        _ => false,
+/// The keys that `work` once had: the distribution, the old name, and today's.
+const OLD_KEYS_OF_WORK: [(&str, &str, &str); 6] = [
+    ("constant", "of", "value"),
+    ("normal", "deviation", "sd"),
+    ("normal", "least", "min"),
+    ("pareto", "least", "scale"),
+    ("pareto", "shape", "alpha"),
+    ("pareto", "most", "cap"),
+];
+
+/// Gives the keys of distributions today's names. The manual offers `law` to any scenario; the other old names count only in a stored one.
+pub(super) fn rename_keys(node: &mut Node, is_stored: bool) {
+    match &mut node.value {
+        Value::List(items) => items.iter_mut().for_each(|item| rename_keys(item, is_stored)),
+        Value::Table(table) => {
+            if is_stored && let Some(Node { value: Value::Table(work), .. }) = table.find_mut("work") {
+                rename_keys_of_work(work);
+            }
+            rename_law(table);
+            table.nodes_mut().for_each(|inner| rename_keys(inner, is_stored));
+        }
+        _ => {}
     }
 }
+
+fn rename_law(table: &mut Table) {
+    if table.find("law").is_none() {
+        return;
+    }
+    let mut renamed = table.clone();
+    rename(&mut renamed, "law", "distribution");
+    // A user's protocol may have a parameter `law` of its own.
+    let is_churn = table.find("kind").and_then(Node::text) == Some("churn");
+    if is_churn || read::<DistributionSpec>(&Node::unwritten(Value::Table(renamed.clone()))).is_ok() {
+        *table = renamed;
+    }
+}
+
+fn rename_keys_of_work(work: &mut Table) {
+    let Some(name) = work.find("distribution").or(work.find("law")).and_then(Node::text) else { return };
+    let name = name.to_owned();
+    let had_least = work.find("least").is_some();
+    for (_, old, new) in OLD_KEYS_OF_WORK.into_iter().filter(|(distribution, ..)| *distribution == name) {
+        rename(work, old, new);
+    }
+    // Under the old names, the longest time was a day.
+    if name == "pareto" && had_least && work.find("cap").is_none() {
+        work.insert("cap", Span::default(), Node::unwritten(Value::Text("24h".into())));
+    }
+}
+
+/// A table that has both names stays as it is, so that reading it reports the old one.
+fn rename(table: &mut Table, old: &str, new: &str) {
+    if table.find(new).is_none() {
+        let mut entries = table.entries().to_vec();
+        entries.iter_mut().filter(|entry| entry.key == old).for_each(|entry| entry.key = new.into());
+        *table = Table::from_entries(entries);
+    }
+}
+
+/// Earlier releases have read `always` beside `eventually` as `stays`. Rewrites such checks, and returns whether there were any.
+pub(super) fn renew_stays(root: &mut Node) -> bool {
+    let Value::Table(root) = &mut root.value else { return false };
+    let checks = match root.find_mut("check") {
+        Some(Node { value: Value::List(checks), .. }) => checks.as_mut_slice(),
+        Some(single) => std::slice::from_mut(single),
+        None => return false,
+    };
+    let mut has_pair = false;
+    for check in checks {
+        if let Value::Table(check) = &mut check.value
+            && let Some(condition) = check.find("eventually").and_then(Node::text)
+            && check.find("always").and_then(Node::text) == Some(condition)
+        {
+            check.remove("always");
+            check.insert("stays", Span::default(), Node::unwritten(Value::Bool(true)));
+            has_pair = true;
+        }
+    }
+    has_pair
+}
+
+const OTHER_COUNTING: &str = " Before release 0.3.0, the `nth` of a `[[message]]` also counted other kinds that were encoded as its kind.";
 
 impl Experiment {
     /// What to tell the user if the scenario is a saved finding whose check is not among the `violated` ones.
@@ -27,10 +103,53 @@ impl Experiment {
             return None;
         }
         let program = if self.request.program.is_empty() { "seedbed" } else { &self.request.program };
+        let counting = if self.text.contains("[[message]]") { OTHER_COUNTING } else { "" };
         Some(format!(
             "this saved finding no longer shows its bug. The bug may be fixed, or the model (now version {}) may differ from the one \
-             that found it. To search again, run `{program} hunt FILE` with this file or its original scenario",
+             that found it.{counting} To search again, run `{program} hunt FILE` with this file or its original scenario",
             seedbed_sim::MODEL_VERSION
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::Document;
+
+    fn renamed(text: &str, is_stored: bool) -> String {
+        let mut root = Document::parse("a.toml", text).unwrap().root().clone();
+        rename_keys(&mut root, is_stored);
+        root.value.to_string()
+    }
+
+    #[test]
+    fn a_stored_scenario_may_have_the_old_keys_of_work() {
+        for (old, new) in [
+            ("law = 'constant', of = '2s'", "distribution = 'constant', value = '2s'"),
+            (
+                "law = 'normal', mean = '9s', deviation = '2s', least = '1s'",
+                "distribution = 'normal', mean = '9s', sd = '2s', min = '1s'",
+            ),
+            (
+                "distribution = 'pareto', least = '1s', shape = 0.5",
+                "distribution = 'pareto', scale = '1s', alpha = 0.5, cap = '24h'",
+            ),
+        ] {
+            let [old, new] = [old, new].map(|keys| format!("workload = [{{ command.work = {{ {keys} }} }}]"));
+            assert_eq!(renamed(&old, true), renamed(&new, false));
+            assert_ne!(renamed(&old, false), renamed(&new, false));
+        }
+    }
+
+    #[test]
+    fn law_is_renamed_only_where_it_names_a_distribution() {
+        for text in [
+            "clocks.skew = { law = 'exponential', mean = '1s' }",
+            "fault = [{ kind = 'churn', law = 'gamma' }]",
+        ] {
+            assert_eq!(renamed(text, false), renamed(&text.replace("law", "distribution"), false));
+        }
+        assert!(renamed("params = { law = 'normal' }", true).contains("law"));
     }
 }

@@ -109,7 +109,7 @@ impl UnusedKeys {
 fn is_set(path: &str, point: &Point, document: &Document) -> bool {
     match path.strip_prefix("policy.") {
         // Only custom policies are left here: the names of built-in ones have become parameters.
-        Some(kind) => point.ready.additions().policy().choice(kind).is_some(),
+        Some(kind) => point.scenario.policy.choice(kind).is_some(),
         None => !find_below(document, String::new(), path).is_empty(),
     }
 }

@@ -87,12 +87,10 @@ impl Trace {
     #[must_use]
     pub fn perfetto(&self) -> Vec<u8> {
         // Postcard's integers are protobuf's varints.
-        let number = |field: u64, value: u64| postcard::to_allocvec(&(field << 3, value)).unwrap_or_default();
-        let bytes =
-            |field: u64, value: &[u8]| postcard::to_allocvec(&(field << 3 | 2, value)).unwrap_or_default();
-        let flow = |id: usize| {
-            postcard::to_allocvec(&(47_u64 << 3 | 1, (id as u64).to_le_bytes())).unwrap_or_default()
-        };
+        let number = |field: u64, value: u64| postcard::to_vec(&(field << 3, value)).unwrap_or_default();
+        let bytes = |field: u64, value: &[u8]| postcard::to_vec(&(field << 3 | 2, value)).unwrap_or_default();
+        let flow =
+            |id: usize| postcard::to_vec(&(47_u64 << 3 | 1, (id as u64).to_le_bytes())).unwrap_or_default();
         let received = self
             .events
             .iter()

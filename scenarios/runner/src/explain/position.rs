@@ -1,7 +1,7 @@
 //! Tells who has stored, committed and replaced one position of a log.
 
 use seedbed_contract::{NodeId, Time};
-use seedbed_reports::__private::listed;
+use seedbed_reports::ranking::listed;
 
 use crate::common::entry_claim::EntryClaim;
 

@@ -7,8 +7,8 @@ use std::ops::Range;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::ready::Claim;
 use seedbed_contract::{CommandId, Duration, Life, NodeId, Time};
-use seedbed_sim::__private::WithKind;
 use seedbed_sim::fault::{Action, Misbehaviour, end_of};
+use seedbed_sim::network::Labelled;
 use seedbed_sim::network::{Disturbance, names};
 use seedbed_sim::{Digest, Down, Drop, Loss};
 
@@ -92,9 +92,9 @@ pub(super) struct Tracer {
     /// The step that has begun and not ended.
     step: Option<Event>,
     /// The true kind of its message.
-    kind_of_step: Option<&'static str>,
+    label_of_step: Option<&'static str>,
     /// That of the message that it hears of next.
-    next_kind: Option<&'static str>,
+    next_label: Option<&'static str>,
     nodes: OrderedMap<NodeId, Node>,
     /// The recorded messages that have left.
     sent: OrderedMap<MessageId, Unsent>,
@@ -157,13 +157,13 @@ impl Tracer {
         // Only real nodes hear of links and members unasked.
         let is_idle = event.sort == Sort::OtherInput && event.effects.is_empty();
         let index = self.trace.events.len();
-        let true_kind = self.kind_of_step.take();
+        let label = self.label_of_step.take();
         self.push(event, state, !is_idle);
-        // True kinds are added only now, so that the marks stay comparable with those of saved traces.
+        // Labels are added only now, so that the marks stay comparable with those of saved traces.
         let Some(event) = self.trace.events.get_mut(index) else { return };
-        if let Some(kind) = true_kind {
+        if let Some(kind) = label {
             event.kind = kind.into();
-            event.text = format!("{kind}({})", event.text);
+            event.text = with_label(kind, &event.text);
         }
         if let Some(effects) = shown_effects {
             event.effects = effects;
@@ -175,15 +175,15 @@ impl Tracer {
         let mut effects = after.typed_effects();
         event.role = after.role().into();
         event.effects = effects.iter().map(StepEffect::to_string).collect();
-        let mut has_true_kinds = false;
-        for (effect, kind) in effects.iter_mut().zip(after.true_kinds()) {
+        let mut has_labels = false;
+        for (effect, kind) in effects.iter_mut().zip(after.labels()) {
             if let (StepEffect::Send { message, .. }, Some(kind)) = (effect, kind) {
-                *message = format!("{kind}({message})");
-                has_true_kinds = true;
+                *message = with_label(kind, message);
+                has_labels = true;
             }
         }
         let shown_effects =
-            has_true_kinds.then(|| effects.iter().map(|effect| cut(effect.to_string(), TEXT_MAX)).collect());
+            has_labels.then(|| effects.iter().map(|effect| cut(effect.to_string(), TEXT_MAX)).collect());
         let (is_recording, own) = (self.is_recording(), self.nodes.entry(node).or_default());
         let earlier_role = std::mem::replace(&mut own.role, after.role());
         for effect in &effects {
@@ -347,14 +347,18 @@ impl Tracer {
     }
 }
 
+fn with_label(label: &'static str, message: &str) -> String {
+    format!("{:?}", Labelled(Some(label), &format_args!("{message}")))
+}
+
 impl Listener for Tracer {
-    fn true_kind(&mut self, kind: &'static str) {
-        self.next_kind = Some(kind);
+    fn label(&mut self, label: &'static str) {
+        self.next_label = Some(label);
     }
 
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
         let event = |sort, text| Event { at: now.0, node: node.0 as usize, sort, text, ..Event::default() };
-        let true_kind = self.next_kind.take();
+        let label = self.next_label.take();
         if let Happening::Sent(to, _, message) = what
             && self.last != (now.0, node.0 as usize)
         {
@@ -375,7 +379,7 @@ impl Listener for Tracer {
                     sending.is_settled = true;
                     sending.origin
                 });
-                self.kind_of_step = true_kind;
+                self.label_of_step = label;
                 self.step = Some(Event {
                     kind: names(input, &mut String::new()).collect(),
                     from: from.map(|from| from.0 as usize),
@@ -393,7 +397,7 @@ impl Listener for Tracer {
             Happening::Sent(to, ordinal, message)
                 if self.nodes.get(&node).is_some_and(|own| !own.unsent.is_empty()) =>
             {
-                self.note_leaving(node, to, ordinal, &format!("{:?}", WithKind(true_kind, message)));
+                self.note_leaving(node, to, ordinal, &format!("{:?}", Labelled(label, message)));
             }
             Happening::Up(life) => {
                 let own = self.nodes.entry(node).or_default();

@@ -11,10 +11,10 @@ use seedbed_contract::policy::Policies;
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
     CommandId, Context, Declared, Dice, Duration, Effect, EffectOf, Input, InputOf, Keys, Life, NodeId,
-    Overlay, Probe, Subject, Time, UNDECLARED_MEMORY, View, Wire,
+    Overlay, Probe, Subject, Time, UNDECLARED_MEMORY, View,
 };
-use seedbed_sim::__private::WithKind;
 use seedbed_sim::clock::WALL_START;
+use seedbed_sim::network::labelled;
 
 use super::moves::{CRASH, START, SYNC};
 use super::node::{Local, fingerprint};
@@ -331,7 +331,7 @@ impl<P: Subject> Model for TypedModel<'_, P> {
     fn describe(&self, event: u32) -> String {
         match &self.inputs[event as usize].1 {
             Input::Message { from, message, blob } => {
-                format!("{:?} from {from}", WithKind(message.true_kind(*from, blob.as_ref()), message))
+                format!("{:?} from {from}", labelled(message, *from, blob.as_ref()))
             }
             Input::Timer { timer } => format!("the timeout {timer:?}"),
             Input::Command { command, .. } => format!("the command {command:?}"),

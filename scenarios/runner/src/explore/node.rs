@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 use std::hash::{BuildHasher, Hash, Hasher};
 
 use foldhash::quality::FixedState;
-use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{Duration, Effect, EffectOf, NodeId, Protocol, Tag};
 use seedbed_sim::Digest;
 
@@ -63,9 +62,8 @@ impl<P: Protocol> Local<P> {
 
     pub(super) fn cancel(&mut self, timer: P::Timer) {
         self.timers.retain(|set| set.timer != timer);
-        self.pending.retain(
-            |effect| !matches!(effect.decode(), Decoded::SetAfterSync { timer: other } if other == timer),
-        );
+        self.pending
+            .retain(|effect| !matches!(effect, Effect::SetAfterSync { timer: other } if *other == timer));
     }
 
     fn set(&mut self, timer: P::Timer, is_after_sync: bool) {
@@ -84,8 +82,8 @@ impl<P: Protocol> Local<P> {
     ) -> Result<Vec<EffectOf<P>>, Stop> {
         let mut left = Vec::new();
         for effect in effects {
-            match effect.decode() {
-                Decoded::SetAfterSync { timer } => {
+            match effect {
+                Effect::SetAfterSync { timer } => {
                     self.cancel(timer);
                     if self.pending.is_empty() {
                         self.set(timer, true);
@@ -93,27 +91,25 @@ impl<P: Protocol> Local<P> {
                         self.pending.push_back(effect);
                     }
                 }
-                Ordinary(&Effect::SetTimer { timer, .. }) => {
+                Effect::SetTimer { timer, .. } => {
                     self.cancel(timer);
                     self.set(timer, false);
                 }
-                Ordinary(&Effect::CancelTimer { timer }) => self.cancel(timer),
+                Effect::CancelTimer { timer } => self.cancel(timer),
                 _ if !has_crashes && is_write::<P>(&effect) => {}
-                Decoded::Write { .. } => self.cached.push_back(effect),
-                Decoded::Sync => self.pending.append(&mut self.cached),
-                Ordinary(Effect::Persist { .. } | Effect::Checkpoint { .. }) => {
+                Effect::Write { .. } => self.cached.push_back(effect),
+                Effect::Sync => self.pending.append(&mut self.cached),
+                Effect::Persist { .. } | Effect::Checkpoint { .. } => {
                     self.pending.append(&mut self.cached);
                     self.pending.push_back(effect);
                 }
-                Ordinary(Effect::Send { durable: true, .. } | Effect::Reply { durable: true, .. })
+                Effect::Send { durable: true, .. } | Effect::Reply { durable: true, .. }
                     if !self.pending.is_empty() =>
                 {
                     self.pending.push_back(effect);
                 }
-                Ordinary(Effect::Send { .. } | Effect::Reply { .. } | Effect::Notify { .. }) => {
-                    left.push(effect)
-                }
-                Decoded::Halt { .. } => {
+                Effect::Send { .. } | Effect::Reply { .. } | Effect::Notify { .. } => left.push(effect),
+                Effect::Halt { .. } => {
                     // The writes may still reach the disk, but nothing that waits for them leaves.
                     self.pending.retain(is_write::<P>);
                     (self.is_up, self.timers) = (false, Vec::new());
@@ -133,19 +129,20 @@ impl<P: Protocol> Local<P> {
     /// Makes the oldest write durable, also if the node has not asked for that. Returns what has waited for it alone.
     pub(super) fn sync(&mut self) -> Vec<EffectOf<P>> {
         let oldest = self.pending.pop_front().or_else(|| self.cached.pop_front());
-        match oldest.as_ref().map(Effect::decode) {
-            Some(Decoded::Write { part, record }) => self.log.push((part, record.clone())),
-            Some(Ordinary(Effect::Persist { tag, record })) => self.log.push((*tag, record.clone())),
-            Some(Ordinary(Effect::Checkpoint { tag, records })) => {
-                self.log.retain(|(other, _)| other != tag);
-                self.log.extend(records.iter().map(|record| (*tag, record.clone())));
+        match oldest {
+            Some(Effect::Write { part: tag, record } | Effect::Persist { tag, record }) => {
+                self.log.push((tag, record))
+            }
+            Some(Effect::Checkpoint { tag, records }) => {
+                self.log.retain(|(other, _)| *other != tag);
+                self.log.extend(records.into_iter().map(|record| (tag, record)));
             }
             _ => {}
         }
         let mut left = Vec::new();
         while let Some(effect) = self.pending.pop_front_if(|effect| !is_write::<P>(effect)) {
-            match effect.decode() {
-                Decoded::SetAfterSync { timer } => self.set(timer, true),
+            match effect {
+                Effect::SetAfterSync { timer } => self.set(timer, true),
                 _ => left.push(effect),
             }
         }
@@ -154,19 +151,14 @@ impl<P: Protocol> Local<P> {
 }
 
 fn is_write<P: Protocol>(effect: &EffectOf<P>) -> bool {
-    matches!(
-        effect.decode(),
-        Decoded::Write { .. } | Ordinary(Effect::Persist { .. } | Effect::Checkpoint { .. })
-    )
+    matches!(effect, Effect::Write { .. } | Effect::Persist { .. } | Effect::Checkpoint { .. })
 }
 
 /// A hash of the effects of a step. Timers may fire at any time, so their durations do not count.
 pub(super) fn fingerprint<P: Protocol>(effects: &mut VecDeque<EffectOf<P>>) -> u64 {
     let mut hasher = FixedState::default().build_hasher();
     for effect in effects {
-        if matches!(effect.decode(), Ordinary(_))
-            && let Effect::SetTimer { after, .. } = effect
-        {
+        if let Effect::SetTimer { after, .. } = effect {
             *after = Duration::ZERO;
         }
         effect.hash(&mut hasher);

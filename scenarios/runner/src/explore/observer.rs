@@ -5,7 +5,6 @@ use std::hash::{BuildHasher, Hasher};
 use std::sync::MutexGuard;
 
 use foldhash::quality::FixedState;
-use seedbed_contract::reserved::Decoded::{self, Ordinary};
 use seedbed_contract::{Effect, Findings, Input, Life, NodeId, Observation, Subject, Time, View};
 
 use super::model::{NOW, PAUSE, Seen, TypedModel};
@@ -133,15 +132,11 @@ impl<P: Subject> TypedObserver<'_, P> {
             _ => {}
         }
         for effect in left {
-            match effect.decode() {
-                Ordinary(Effect::Send { to, message, .. }) => {
-                    show(Observation::Sent { from: node, to: *to, message })
-                }
-                Ordinary(Effect::Reply { id, reply, .. }) => {
-                    show(Observation::Reply { node, id: *id, reply })
-                }
-                Ordinary(Effect::Notify { notice }) => show(Observation::Notice { node, notice }),
-                Decoded::Halt { .. } => show(Observation::Down { node }),
+            match effect {
+                Effect::Send { to, message, .. } => show(Observation::Sent { from: node, to: *to, message }),
+                Effect::Reply { id, reply, .. } => show(Observation::Reply { node, id: *id, reply }),
+                Effect::Notify { notice } => show(Observation::Notice { node, notice }),
+                Effect::Halt { .. } => show(Observation::Down { node }),
                 _ => {}
             }
         }

@@ -19,7 +19,7 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;
 
-use seedbed_contract::settings::{self, Aliases, Node, Problem, Problems, Setting, Span};
+use seedbed_contract::settings::{self, Node, Problem, Problems, Setting, Span};
 
 pub use diagnostic::Report;
 pub(crate) use expression::Braces;
@@ -27,11 +27,10 @@ pub use overlay::Assignments;
 pub(crate) use overlay::{find_path, set_path};
 pub use range::Range;
 pub use schema::{json_schema, listing};
-pub use sweep::{Axis, Case, POINTS_MAX, Point, expand};
+pub use sweep::{Axis, Case, Point, expand};
 pub(crate) use sweep::{expand_beside, refuse_unused_variables};
 pub(crate) use table_aliases::TableAliases;
 pub(crate) use tree::BACKSLASH_HELP;
-pub use tree::DEPTH_MAX;
 
 /// The largest file that is read, in bytes.
 pub const FILE_MAX: u64 = 1 << 20;
@@ -44,7 +43,6 @@ pub const NOWHERE: Span = Span { source: u16::MAX, start: 0, end: 0 };
 pub struct Document {
     sources: Vec<Source>,
     root: Node,
-    aliases: Aliases,
     table_aliases: TableAliases,
 }
 
@@ -75,7 +73,7 @@ impl Document {
     ///
     /// # Errors
     /// If it cannot be read, is larger than [`FILE_MAX`], is not UTF-8 or not TOML.
-    pub fn from_standard_input() -> Result<Self, Report> {
+    pub(crate) fn from_standard_input() -> Result<Self, Report> {
         let text = Text::read("<stdin>", bytes(std::io::stdin().lock(), FILE_MAX))?;
         Self::parse(&text.source.name, &text)
     }
@@ -90,23 +88,12 @@ impl Document {
         }
         let sources = vec![Source::new(name, text)];
         match tree::document(text, 0) {
-            Ok(root) => Ok(Self {
-                sources,
-                root,
-                aliases: Aliases::default(),
-                table_aliases: TableAliases::default(),
-            }),
+            Ok(root) => Ok(Self { sources, root, table_aliases: TableAliases::default() }),
             Err(problems) => Err(Report::new(problems, sources)),
         }
     }
 
-    /// Lets keys be set under older names, too, or where the document has an older name of a key.
-    #[must_use]
-    pub fn with_aliases(self, aliases: Aliases) -> Self {
-        Self { aliases, ..self }
-    }
-
-    /// Lets the tables of protocols be written, found and set under these aliases, too.
+    /// Lets the tables of protocols be written, found and set under their aliases, too.
     pub(crate) fn with_table_aliases(mut self, table_aliases: TableAliases) -> Result<Self, Report> {
         self.edit(|root| table_aliases.rename(root))?;
         Ok(Self { table_aliases, ..self })
@@ -150,7 +137,7 @@ impl Document {
 
 /// A file's text, with problems shown at their lines.
 #[derive(Clone, Debug)]
-pub struct Text {
+pub(crate) struct Text {
     source: Source,
 }
 
@@ -159,7 +146,7 @@ impl Text {
     ///
     /// # Errors
     /// If it cannot be read, is a folder, is larger, or is not UTF-8.
-    pub fn load(path: &Path, limit: u64) -> Result<Self, Report> {
+    pub(crate) fn load(path: &Path, limit: u64) -> Result<Self, Report> {
         Self::read(&path.display().to_string(), read_limited(path, limit))
     }
 
@@ -179,7 +166,7 @@ impl Text {
 
     /// Problems whose spans are those of this text, ready to be shown.
     #[must_use]
-    pub fn report(&self, problems: Problems) -> Report {
+    pub(crate) fn report(&self, problems: Problems) -> Report {
         Report::new(problems, vec![self.source.clone()])
     }
 }

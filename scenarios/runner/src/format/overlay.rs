@@ -1,7 +1,7 @@
 //! Values laid over a document: `--set key=value`, and what a sweep sets at one of its points.
 
 use seedbed_contract::settings::{
-    Aliases, Entry, Node, Problem, Problems, Setting, Shape, Span, Spanned, Table, Value,
+    Entry, Node, Problem, Problems, Setting, Shape, Span, Spanned, Table, Value,
 };
 
 use super::{Document, Report, Source, tree};
@@ -48,7 +48,7 @@ impl Document {
 
     fn put(&mut self, mut parts: Parts<'_>, node: Node) -> Result<(), Problem> {
         self.table_aliases.resolve(&mut parts, node.table().is_some());
-        place(&mut self.root, &parts, node, &self.aliases)?;
+        place(&mut self.root, &parts, node)?;
         // The value may itself contain the table of a protocol.
         self.table_aliases.rename(&mut self.root)
     }
@@ -64,7 +64,7 @@ impl Document {
 
     fn follow(&self, parts: &[(&str, Span)]) -> Option<&Node> {
         parts.iter().try_fold(&self.root, |node, &(name, _)| match &node.value {
-            Value::Table(table) => table.find(self.aliases.written(table, name)),
+            Value::Table(table) => table.find(name),
             Value::List(nodes) => nodes.get(position(nodes, name)?),
             _ => None,
         })
@@ -90,7 +90,7 @@ impl Document {
     }
 
     /// Takes a key out of a top-level table.
-    pub fn remove_from(&mut self, table: &str, key: &str) {
+    pub(crate) fn remove_from(&mut self, table: &str, key: &str) {
         if let Value::Table(root) = &mut self.root.value
             && let Some(Value::Table(table)) = root.find_mut(table).map(|node| &mut node.value)
         {
@@ -148,22 +148,14 @@ impl Assignments {
 }
 
 /// The value that names with dots lead to through tables.
-pub(crate) fn find_path<'a>(root: &'a Node, path: &str, aliases: &Aliases) -> Option<&'a Node> {
-    path.split('.').try_fold(root, |node, name| {
-        let table = node.table()?;
-        table.find(aliases.written(table, name))
-    })
+pub(crate) fn find_path<'a>(root: &'a Node, path: &str) -> Option<&'a Node> {
+    path.split('.').try_fold(root, |node, name| node.table()?.find(name))
 }
 
 /// Puts a text there, and adds the tables that are missing.
-pub(crate) fn set_path(
-    root: &mut Node,
-    path: &str,
-    text: &Spanned<String>,
-    aliases: &Aliases,
-) -> Result<(), Problem> {
+pub(crate) fn set_path(root: &mut Node, path: &str, text: &Spanned<String>) -> Result<(), Problem> {
     let parts: Parts<'_> = path.split('.').map(|name| (name, text.span)).collect();
-    place(root, &parts, Node { span: text.span, value: Value::Text(text.value.clone()) }, aliases)
+    place(root, &parts, Node { span: text.span, value: Value::Text(text.value.clone()) })
 }
 
 /// An argument's value: TOML if it is that, or else a text.
@@ -211,25 +203,22 @@ fn parts(key: &str, whole: Span) -> Result<Parts<'_>, Problem> {
 }
 
 /// Puts `value` where the parts of the key lead to from `node`.
-fn place(node: &mut Node, parts: &[(&str, Span)], value: Node, aliases: &Aliases) -> Result<(), Problem> {
+fn place(node: &mut Node, parts: &[(&str, Span)], value: Node) -> Result<(), Problem> {
     let Some(((name, span), rest)) = parts.split_first() else {
         *node = value;
         return Ok(());
     };
     let found = node.value.describe();
     match &mut node.value {
-        Value::Table(table) => {
-            let name = aliases.written(table, name).to_owned();
-            match table.find_mut(&name) {
-                Some(inner) => place(inner, rest, value, aliases),
-                None => {
-                    let mut inner = Node { span: *span, value: Value::Table(Table::default()) };
-                    place(&mut inner, rest, value, aliases)?;
-                    table.insert(&name, *span, inner);
-                    Ok(())
-                }
+        Value::Table(table) => match table.find_mut(name) {
+            Some(inner) => place(inner, rest, value),
+            None => {
+                let mut inner = Node { span: *span, value: Value::Table(Table::default()) };
+                place(&mut inner, rest, value)?;
+                table.insert(name, *span, inner);
+                Ok(())
             }
-        }
+        },
         // The index after the last one appends a table.
         Value::List(nodes)
             if rest.is_empty() && value.table().is_some() && name.parse() == Ok(nodes.len()) =>
@@ -238,7 +227,7 @@ fn place(node: &mut Node, parts: &[(&str, Span)], value: Node, aliases: &Aliases
             Ok(())
         }
         Value::List(nodes) => match element(nodes, name) {
-            Some(inner) => place(inner, rest, value, aliases),
+            Some(inner) => place(inner, rest, value),
             None => Err(no_element(nodes, name, *span)),
         },
         _ => {
@@ -273,8 +262,6 @@ fn name_of(node: &Node) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use seedbed_contract::settings;
-
     use super::*;
 
     const FILE: &str = "protocol = \"raft\"\n[params]\ntimeout = \"150ms\"\n\
@@ -311,27 +298,6 @@ mod tests {
         assert!(after("fault.1", "{}").ends_with("every = \"5s\" }, {}] }"));
         assert!(after("quick", "true").ends_with("quick = true }"));
         assert!(after("note", "").ends_with("note = \"\" }"));
-    }
-
-    #[test]
-    fn a_key_is_set_under_the_name_that_the_document_has() {
-        settings! {
-            /// What was once called otherwise.
-            struct Renamed {
-                /// A text.
-                distribution alias "law": String;
-            }
-        }
-        for written in ["law", "distribution"] {
-            let text = format!("a.{written} = \"normal\"");
-            let document = Document::parse("file.toml", &text).expect("it is TOML");
-            let mut document = document.with_aliases(Aliases::of([Renamed::shape()]));
-            for (name, value) in [("law", "gamma"), ("distribution", "pareto")] {
-                document.set(&format!("a.{name}"), value).expect("it can be set");
-                let set = document.root().value.to_string();
-                assert_eq!(set, format!("{{ a = {{ {written} = \"{value}\" }} }}"));
-            }
-        }
     }
 
     #[test]

@@ -83,32 +83,15 @@ fn described(mut schema: Json, about: &str) -> Json {
 
 /// The keys of a table that others may share: not closed, and without its type.
 fn table(fields: &Fields) -> Json {
-    let mut properties: Map<_, _> =
+    let properties: Map<_, _> =
         fields.plain.iter().map(|field| (field.name.clone(), property(field))).collect();
-    let old_names = fields.plain.iter().flat_map(|field| field.aliases.iter().map(move |old| (old, field)));
-    properties.extend(old_names.map(|(old, field)| (old.clone(), deprecated(property(field)))));
-    let (renamed, required): (Vec<_>, Vec<_>) =
-        fields.plain.iter().filter(|field| field.required).partition(|field| !field.aliases.is_empty());
-    let required: Vec<_> = required.iter().map(|field| field.name.as_str()).collect();
+    let required: Vec<_> =
+        fields.plain.iter().filter(|field| field.required).map(|field| &field.name).collect();
     let mut table = json!({ "properties": properties, "required": required });
-    let any_name = renamed.iter().map(|field| any_of_names(&field.name, &field.aliases));
-    let all: Vec<Json> = any_name.chain(fields.tagged.iter().map(variants)).collect();
-    if !all.is_empty() {
-        table["allOf"] = all.into();
+    if !fields.tagged.is_empty() {
+        table["allOf"] = fields.tagged.iter().map(variants).collect();
     }
     table
-}
-
-/// A key must be there under one of its names.
-fn any_of_names(name: &str, aliases: &[String]) -> Json {
-    let names = std::iter::once(name).chain(aliases.iter().map(String::as_str));
-    json!({ "anyOf": names.map(|name| json!({ "required": [name] })).collect::<Vec<_>>() })
-}
-
-/// What editors should advise against: the older name of a key.
-fn deprecated(mut schema: Json) -> Json {
-    schema["deprecated"] = true.into();
-    schema
 }
 
 fn property(field: &Field) -> Json {
@@ -125,12 +108,8 @@ fn variants(tagged: &Tagged) -> Json {
     let variant = |variant: &Variant| {
         let mut schema = described(table(&variant.fields), &variant.about);
         schema["properties"][&tagged.tag] = json!({ "const": variant.name });
-        for old in &tagged.aliases {
-            schema["properties"][old] = deprecated(json!({ "const": variant.name }));
-        }
-        match (&mut schema["required"], tagged.aliases.as_slice()) {
-            (Json::Array(required), []) => required.insert(0, tagged.tag.as_str().into()),
-            (_, aliases) => schema["anyOf"] = any_of_names(&tagged.tag, aliases)["anyOf"].take(),
+        if let Json::Array(required) = &mut schema["required"] {
+            required.insert(0, tagged.tag.as_str().into());
         }
         schema
     };
@@ -221,7 +200,7 @@ mod tests {
 
     variants! {
         /// How long something takes.
-        enum Distribution by "distribution" alias "law" or Duration as Distribution::constant {
+        enum Distribution by "distribution" or Duration as Distribution::constant {
             /// Always the same.
             Constant {
                 /// That long.
@@ -242,7 +221,7 @@ mod tests {
         /// Parameters.
         struct Parameters {
             /// How many.
-            nodes alias "machines": u32, in 1..=9;
+            nodes: u32, in 1..=9;
             /// Who may vote.
             voters: Voters = Voters::All;
             /// Thinking time.
@@ -266,34 +245,28 @@ mod tests {
                 "description": "Always the same.",
                 "properties": {
                     "distribution": { "const": "constant" },
-                    "law": { "const": "constant", "deprecated": true },
                     "value": value,
                 },
-                "required": ["value"],
-                "anyOf": [{ "required": ["distribution"] }, { "required": ["law"] }],
+                "required": ["distribution", "value"],
             },
             {
                 "description": "Not at all.",
                 "properties": {
                     "distribution": { "const": "instant" },
-                    "law": { "const": "instant", "deprecated": true },
                 },
-                "required": [],
-                "anyOf": [{ "required": ["distribution"] }, { "required": ["law"] }],
+                "required": ["distribution"],
             },
         ] }]);
         let distribution = json!({
             "type": "object", "properties": {}, "required": [], "allOf": variants, "unevaluatedProperties": false,
         });
         let nodes = json!({ "type": "integer", "minimum": 1, "maximum": 9, "description": "How many." });
-        let any_name = json!({ "anyOf": [{ "required": ["nodes"] }, { "required": ["machines"] }] });
         let expected = json!({
             "$schema": "https://json-schema.org/draft/2020-12/schema",
             "title": "parameters",
             "type": "object",
             "properties": {
                 "nodes": nodes,
-                "machines": deprecated(nodes),
                 "voters": {
                     "oneOf": [
                         { "const": "all", "description": "Everybody." },
@@ -311,8 +284,8 @@ mod tests {
                     "default": [{ "distribution": "instant" }],
                 },
             },
-            "required": [],
-            "allOf": [any_name, variants[0]],
+            "required": ["nodes"],
+            "allOf": variants,
             "unevaluatedProperties": false,
         });
         assert_eq!(json_schema("parameters", &Parameters::shape()), expected);

@@ -10,7 +10,7 @@ use super::expression::{Braces, Names, is_computed, uses};
 use super::{Assignments, Range, overlay};
 
 /// Maximum number of points in a sweep.
-pub const POINTS_MAX: usize = 10_000;
+pub(crate) const POINTS_MAX: usize = 10_000;
 
 const NAME_LEN: RangeInclusive<usize> = 1..=100;
 
@@ -66,7 +66,7 @@ struct AxisValue {
 /// All points, in order; without axes, the one point that sets nothing.
 ///
 /// # Errors
-/// If an axis repeats itself or another's key, if there are more than [`POINTS_MAX`] points, or if an expression
+/// If an axis repeats itself or another's key, if there are more than `POINTS_MAX` points, or if an expression
 /// cannot be computed.
 pub fn expand(axes: &[Axis]) -> Result<Vec<Point>, Problems> {
     expand_beside(axes, &[], |_| Braces::Formulas)
@@ -234,7 +234,7 @@ impl Axis {
 
     /// Whether `--set` means it by this key.
     #[must_use]
-    pub fn is_meant(&self, key: &str) -> bool {
+    pub(crate) fn is_meant(&self, key: &str) -> bool {
         self.name() == key || self.key.as_ref().is_some_and(|own| own.value == key)
     }
 
@@ -245,7 +245,7 @@ impl Axis {
     }
 
     /// The values that it gives to this key.
-    pub fn values_of(&self, key: &str) -> impl Iterator<Item = Node> {
+    pub(crate) fn values_of(&self, key: &str) -> impl Iterator<Item = Node> {
         let sets = self.steps().into_iter().flat_map(|step| step.sets);
         sets.filter(move |(name, _)| name.value == key).map(|(_, value)| value)
     }

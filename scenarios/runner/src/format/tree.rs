@@ -7,7 +7,7 @@ use toml::de::{DeTable, DeValue};
 use toml_parser::lexer::TokenKind;
 
 /// Values may be nested, and keys dotted, to this depth.
-pub const DEPTH_MAX: usize = 32;
+pub(crate) const DEPTH_MAX: usize = 32;
 
 /// For a path that is written as on Windows.
 pub(crate) const BACKSLASH_HELP: &str = "in double quotes, `\\` begins an escape: use `/` in a path, also on Windows, or write `\\\\` for a backslash";

@@ -34,7 +34,7 @@ use crate::experiment::{Experiment, Point};
 use crate::format::Document;
 use crate::plan::checks::BOUNDED_STATE;
 use crate::registry::{Registry, summaries};
-use crate::scenario::{Additions, Check, CrashSpec, Expect, Fault, NodeDice, Rule, Scenario};
+use crate::scenario::{Check, CrashSpec, Expect, Fault, NodeDice, Rule, Scenario, Unchecked};
 
 /// One point of a scenario, with all that it takes to vary it.
 #[derive(Debug)]
@@ -142,7 +142,7 @@ impl<'a> Target<'a> {
         if !ready.nature().repeats() {
             return Err(NO_REPEATS.into());
         }
-        if ready.additions().crash_at_most.is_some() && ready.nature() != Nature::Servers {
+        if scenario.hunt.crash_at_most.is_some() && ready.nature() != Nature::Servers {
             return Err(NO_SERVERS.into());
         }
         let case = Case {
@@ -188,6 +188,8 @@ impl<'a> Target<'a> {
         let case = target.changed(&target.case, |it| {
             it.params = Some(registry.params(&it.protocol, it.params.as_ref()));
             it.check = checks;
+            it.unchecked = it.unchecked.drain(..).map(|entry| Unchecked::everywhere(entry.check)).collect();
+            it.unchecked.cold_sort_by_key(|entry| entry.check.value.clone());
             it.run.leave_down = None;
             if it.hunt.faults.contains(&FaultKind::Claimed) {
                 let tolerated = point.ready.bears();
@@ -211,6 +213,7 @@ impl<'a> Target<'a> {
             it.notes.clear();
             it.chart.clear();
             it.table.clear();
+            it.comparison.clear();
         });
         let mut case = case.ok_or("the scenario is not valid without its bounds on metrics")?;
         if case.strategy.follows_timelines {
@@ -296,22 +299,12 @@ impl<'a> Target<'a> {
 
     /// The case with another scenario, if that is valid.
     pub(super) fn changed(&self, case: &Case, change: impl FnOnce(&mut Scenario)) -> Option<Case> {
-        self.amended(case, case.ready.additions(), change)
-    }
-
-    /// The same with other additions.
-    pub(super) fn amended(
-        &self,
-        case: &Case,
-        additions: Additions,
-        change: impl FnOnce(&mut Scenario),
-    ) -> Option<Case> {
         let mut scenario = (*case.scenario).clone();
         change(&mut scenario);
         scenario.script = line::split(&case.lines).0;
-        let bound = self.registry.bind(self.registry.entry_of(&scenario)?, &additions.policy()).ok()?;
+        let bound = self.registry.bind(self.registry.entry_of(&scenario)?, &scenario.policy).ok()?;
         let mut ready = bound.entry().prepare(&scenario, scenario.params.as_ref()?, &self.files).ok()?;
-        ready.amend(&additions);
+        ready.set_measurements(case.ready.measurements());
         Some(Case { scenario: scenario.into(), ready: ready.into(), ..case.clone() })
     }
 }
@@ -340,7 +333,8 @@ impl Case {
 
     /// The `[[check]]` that a failure violates. `None` for what every run owes.
     pub(super) fn check_of(&self, failure: &Failure) -> Option<Check> {
-        if let Some(written) = self.scenario.check.iter().find(|check| check.label() == failure.check) {
+        let is_violated = |check: &&Check| check.rule().is_some_and(|rule| rule.to_string() == failure.check);
+        if let Some(written) = self.scenario.check.iter().find(is_violated) {
             return Some(written.clone());
         }
         match self.ready.rules().iter().find(|rule| rule.to_string() == failure.check)? {

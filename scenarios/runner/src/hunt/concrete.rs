@@ -4,7 +4,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::{Probability, Spanned};
 use seedbed_contract::{CommandId, Duration, FaultKind, NodeId, Time};
 use seedbed_sim::fault::{Action, Selector, Timed, end_of};
-use seedbed_sim::network::{Disturbance, names};
+use seedbed_sim::network::{Disturbance, Labelled, names};
 
 use super::sends::LossyCrash;
 use super::{Case, Line};
@@ -126,6 +126,8 @@ fn what(action: &Action, both: bool, instances: Instances, has_partitions: bool)
 /// Notes the commands of a run, and the messages that it loses.
 #[derive(Default)]
 pub(super) struct Traffic {
+    /// The label of the message that is heard next.
+    next_label: Option<&'static str>,
     /// A higher number is that of a second twin.
     nodes: u32,
     workload: WorkloadKind,
@@ -154,7 +156,12 @@ impl Traffic {
 }
 
 impl Listener for Traffic {
+    fn label(&mut self, label: &'static str) {
+        self.next_label = Some(label);
+    }
+
     fn hear(&mut self, now: Time, node: NodeId, what: Happening<'_>) {
+        let label = self.next_label.take();
         match what {
             Happening::Queued(id) => drop(self.queued.entry(id).or_insert(now)),
             Happening::Command(id, _) if self.workload.is_automatic(id) => {}
@@ -169,7 +176,8 @@ impl Listener for Traffic {
                 }));
             }
             Happening::Sent(to, ordinal, message) if to != node => {
-                let kind = names(message, &mut String::new()).take(2).last().map(String::from);
+                let kind =
+                    names(&Labelled(label, message), &mut String::new()).take(2).last().map(String::from);
                 let nth = self.sent.entry((node, to, kind.clone())).or_default();
                 *nth += 1;
                 self.named = None;

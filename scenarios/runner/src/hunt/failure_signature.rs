@@ -1,6 +1,6 @@
 //! The way in which a run fails. Two bugs may violate the same check, and shrinking must not trade one for the other.
 
-use seedbed_contract::__private::ELECTION_CONDITIONS;
+use seedbed_contract::leadership::conditions::ELECTION_CONDITIONS;
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::ready::{AGREEMENT, CONVERGED, SAME_ENTRIES};
 use seedbed_contract::{FaultKind, NodeId, Time};

@@ -19,8 +19,9 @@ use crate::batch::workers::{WorkOrder, WorkerError};
 use crate::common::run_failure::RunFailure;
 use crate::execution::ready::Ready;
 use crate::execution::trial::BranchEnd;
+use crate::plan::Measurements;
 use crate::registry::Registry;
-use crate::scenario::{Additions, CrashSpec, Scenario};
+use crate::scenario::{CrashSpec, Scenario};
 
 /// Maximum number of scenarios that a worker keeps ready to run.
 const PREPARED_MAX: usize = 256;
@@ -29,7 +30,7 @@ const PREPARED_MAX: usize = 256;
 #[derive(Clone, Deserialize, Serialize)]
 pub(crate) struct SentCase {
     scenario: StoredValue,
-    additions: Additions,
+    measurements: Measurements,
     ignores_unnamed: bool,
     lines: Vec<SentLine>,
     duration: Duration,
@@ -87,7 +88,7 @@ impl SentCase {
         };
         Self {
             scenario: StoredValue::of(&*case.scenario),
-            additions: case.ready.additions(),
+            measurements: case.ready.measurements(),
             ignores_unnamed: case.ignores_unnamed,
             lines: case.lines.iter().map(line).collect(),
             duration: case.duration,
@@ -236,7 +237,7 @@ impl<'a> CaseReceiver<'a> {
     }
 
     pub(crate) fn case(&mut self, sent: &SentCase) -> Option<Case> {
-        let Prepared { scenario, ready } = self.prepare(&sent.scenario, &sent.additions)?;
+        let Prepared { scenario, ready } = self.prepare(&sent.scenario, &sent.measurements)?;
         Some(Case {
             strategy: Strategy::of(ready.nature()),
             scenario,
@@ -250,15 +251,17 @@ impl<'a> CaseReceiver<'a> {
         })
     }
 
-    fn prepare(&mut self, written: &StoredValue, additions: &Additions) -> Option<Prepared> {
-        if let Some(prepared) = self.prepared.get(written).filter(|it| it.ready.additions() == *additions) {
+    fn prepare(&mut self, written: &StoredValue, measurements: &Measurements) -> Option<Prepared> {
+        if let Some(prepared) =
+            self.prepared.get(written).filter(|it| it.ready.measurements() == *measurements)
+        {
             return Some(prepared.clone());
         }
         let scenario: Scenario = written.read()?;
         let params = self.registry.params(&scenario.protocol, scenario.params.as_ref());
-        let bound = self.registry.bind(self.registry.entry_of(&scenario)?, &additions.policy()).ok()?;
+        let bound = self.registry.bind(self.registry.entry_of(&scenario)?, &scenario.policy).ok()?;
         let mut ready = bound.entry().prepare(&scenario, &params, &self.files).ok()?;
-        ready.amend(additions);
+        ready.set_measurements(measurements.clone());
         let prepared = Prepared { scenario: scenario.into(), ready: ready.into() };
         if self.prepared.len() >= PREPARED_MAX {
             self.prepared.clear();

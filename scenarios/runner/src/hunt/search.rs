@@ -174,13 +174,13 @@ pub struct Search {
     doubtful: Option<Finding>,
 }
 
-/// The first run of a search in which the model could not follow a server.
-#[must_use]
-pub const fn doubtful_run(search: &Search) -> Option<&Finding> {
-    search.doubtful.as_ref()
-}
-
 impl Search {
+    /// The first run of a search in which the model could not follow a server.
+    #[must_use]
+    pub const fn doubtful_run(&self) -> Option<&Finding> {
+        self.doubtful.as_ref()
+    }
+
     /// The same seed gives the same search.
     #[must_use]
     pub fn new(target: &Target<'_>, seed: u64) -> Self {

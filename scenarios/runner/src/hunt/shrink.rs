@@ -94,30 +94,6 @@ impl Size {
     }
 }
 
-/// Shrinks a run that shows the failure, on rayon's threads.
-#[must_use]
-pub fn shrink(target: &Target<'_>, case: &Case, failure: &Failure) -> Shrunk {
-    shrink_until(target, case, failure, &AtomicBool::new(false))
-}
-
-/// The same, but returns the shortest run so far soon after `stop` is set.
-#[must_use]
-pub fn shrink_until(target: &Target<'_>, case: &Case, failure: &Failure, stop: &AtomicBool) -> Shrunk {
-    shrink_watched(target, case, failure, stop, &|_| ())
-}
-
-/// The same, and calls `progress` after each run with the number of faults, messages, commands and workloads that are left.
-#[must_use]
-pub fn shrink_watched(
-    target: &Target<'_>,
-    case: &Case,
-    failure: &Failure,
-    stop: &AtomicBool,
-    progress: &(dyn Fn(usize) + Sync),
-) -> Shrunk {
-    shrink_showing(target, case, failure, stop, &|best| progress(best.lines()))
-}
-
 /// The shortest run that a shrinking has found so far.
 #[derive(Debug)]
 pub struct BestSoFar<'a> {
@@ -147,9 +123,10 @@ impl fmt::Display for BestSoFar<'_> {
     }
 }
 
-/// Like [`shrink_until`], and calls `progress` after each run.
+/// Shrinks a run that shows the failure, on rayon's threads, and calls `progress` after each run. Soon after `stop` is set, it returns the
+/// shortest run so far.
 #[must_use]
-pub fn shrink_showing(
+pub fn shrink(
     target: &Target<'_>,
     case: &Case,
     failure: &Failure,

@@ -295,6 +295,8 @@ pub(super) fn fault(
         peers.unwrap_or_else(|| if EVEN.draw(dice) { Selector::Index(peer) } else { Selector::All }).into();
     let (both, by) = (EVEN.draw(dice), Duration::from_millis(spread(dice, DELAY_MS_MAX)));
     let target = target.into();
+    // Names a variant that the last arm would take.
+    #[warn(clippy::wildcard_enum_match_arm)]
     let what = match kind {
         FaultKind::Crash => What::Crash { target, disk: DiskLoss::Unsynced },
         FaultKind::TornWrite => What::Crash { target, disk: DiskLoss::Torn },
@@ -315,7 +317,7 @@ pub(super) fn fault(
         FaultKind::Lossy => {
             let partial = Probability::of(spread(dice, LOSS_PERCENT_MAX) as f64 / 100.0);
             // Retransmissions would turn a partial loss into delays, and a hunt must lose messages.
-            let loss = if case.ready.retransmits() { Probability::ALWAYS } else { partial };
+            let loss = if case.scenario.network.retransmit { Probability::ALWAYS } else { partial };
             What::Lossy { from: target, to, both, loss }
         }
         FaultKind::Slow => What::Slow { from: target, to, both, by },
@@ -333,6 +335,7 @@ pub(super) fn fault(
                 by,
             }));
         }
+        _ => unreachable!("each variant has an arm above"),
     };
     Some(Line::Fault(what.into(), at, Some(lasts)))
 }

@@ -2,6 +2,7 @@
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::ready::LINEARIZABLE;
+use seedbed_contract::remarks::Remarks;
 use seedbed_contract::{Duration, FaultKind, Time};
 use seedbed_sim::fault::{Action, Timed};
 use seedbed_sim::network::Disturbance;
@@ -13,7 +14,7 @@ use super::servers::timeline::Timeline;
 use super::servers::{has_server_with_step, nodes_with};
 use super::swarm::is_crash;
 use super::{Case, Failure, Line, Target, concrete};
-use crate::common::remarks::{Gaps, Remarks};
+use crate::common::remarks::Gaps;
 use crate::common::run_failure::RunFailure;
 use crate::execution::trial::Examined;
 use crate::experiment::Point;
@@ -53,7 +54,7 @@ impl Scope {
             bounds: checks.iter().filter(|check| check.metric.is_some()).map(Check::label).collect(),
             required: named.filter(is_required).map(Rule::to_string).collect(),
             written: checks.iter().filter_map(Check::rule).map(|rule| rule.to_string()).collect(),
-            is_strict: point.ready.additions().strict,
+            is_strict: point.scenario.strict,
         }
     }
 }
@@ -108,7 +109,7 @@ impl Reach {
         if let Some(undecided) = undecided {
             gaps.unjudged.entry(LINEARIZABLE.name.into()).or_insert(undecided.message);
         }
-        let Remarks { warnings, omissions, of_results, .. } = Remarks::of(&outcome.findings);
+        let Remarks { warnings, omissions, of_results, .. } = outcome.findings.remarks.clone();
         Self {
             struck: kinds.into_iter().map(bit).sum(),
             has_used_disk: details.has_used_disk,
@@ -199,7 +200,7 @@ impl Case {
     }
 
     fn unchecked(&self) -> Vec<String> {
-        self.ready.additions().unchecked
+        self.scenario.unchecked.iter().map(|entry| entry.check.value.clone()).collect()
     }
 }
 
@@ -249,29 +250,29 @@ impl Unjudged {
     }
 }
 
-/// A line for each warning of the runs. One about the results of only some runs becomes a note.
-#[must_use]
-pub fn warning_lines(tally: &Tally) -> Vec<String> {
-    let line = |text| match tally.of_results.get(text) {
-        Some(runs) if *runs < tally.runs => format!("note: in {runs} of {} runs, {text}", tally.runs),
-        _ => format!("warning: {text}"),
-    };
-    tally.warnings().map(line).collect()
-}
-
-/// Lines that name the checks without a case in any run. Unlike [`Tally::gaps`], they are no reason to act.
-#[must_use]
-pub fn checks_without_cases(tally: &Tally, target: &Target<'_>) -> Vec<String> {
-    let uncounted = tally.uncounted.iter().filter(|(_, runs)| **runs == tally.passed);
-    let groups = [
-        ("not exercised", tally.not_exercised(target)),
-        ("no case counted", uncounted.map(|(label, _)| label.as_str()).collect()),
-    ];
-    let filled = groups.into_iter().filter(|(_, labels)| !labels.is_empty());
-    filled.map(|(what, labels)| format!("{what}: {}", labels.join(", "))).collect()
-}
-
 impl Tally {
+    /// A line for each warning of the runs. One about the results of only some runs becomes a note.
+    #[must_use]
+    pub fn warning_lines(&self) -> Vec<String> {
+        let line = |text| match self.of_results.get(text) {
+            Some(runs) if *runs < self.runs => format!("note: in {runs} of {} runs, {text}", self.runs),
+            _ => format!("warning: {text}"),
+        };
+        self.warnings().map(line).collect()
+    }
+
+    /// Lines that name the checks without a case in any run. Unlike [`Tally::gaps`], they are no reason to act.
+    #[must_use]
+    pub fn checks_without_cases(&self, target: &Target<'_>) -> Vec<String> {
+        let uncounted = self.uncounted.iter().filter(|(_, runs)| **runs == self.passed);
+        let groups = [
+            ("not exercised", self.not_exercised(target)),
+            ("no case counted", uncounted.map(|(label, _)| label.as_str()).collect()),
+        ];
+        let filled = groups.into_iter().filter(|(_, labels)| !labels.is_empty());
+        filled.map(|(what, labels)| format!("{what}: {}", labels.join(", "))).collect()
+    }
+
     /// Counts a run. `file` is any case with the checks of the file.
     pub(super) fn add(&mut self, file: &Case, case: &Case, reach: &Reach, has_passed: bool) {
         self.runs += 1;

@@ -5,14 +5,13 @@ use std::fmt::Write;
 use seedbed_contract::Time;
 use seedbed_contract::settings::{Node, Setting, Span, Table, Value, read};
 
-use super::servers::crashes::note_on_crashes;
 use super::{Case, Failure, Target, line};
 use crate::experiment::stored::FINDING;
 use crate::registry::guests::GuestName;
 use crate::registry::programs;
 use crate::registry::servers::FOLDER_KEY;
 use crate::registry::summaries::Summary;
-use crate::scenario::{HuntSpec, PolicySpec, Scenario};
+use crate::scenario::{HuntSpec, Scenario};
 
 impl Target<'_> {
     /// The scenario file that repeats a failing run.
@@ -20,7 +19,10 @@ impl Target<'_> {
     pub fn text(&self, case: &Case, failure: &Failure) -> String {
         let (mut scenario, (script, faults)) = ((*case.scenario).clone(), line::split(&case.lines));
         scenario.fault.extend(faults);
-        (scenario.script, scenario.hunt) = (script, HuntSpec::default());
+        scenario.script = script;
+        // The fault model also holds for a further hunt.
+        let HuntSpec { crash_stop, crash_at_most, .. } = scenario.hunt;
+        scenario.hunt = HuntSpec { crash_stop, crash_at_most, ..HuntSpec::default() };
         scenario.explore = Default::default();
         (scenario.run.duration, scenario.run.heal, scenario.run.seeds) = (case.duration, case.heal, 1);
         scenario.run.leave_down =
@@ -34,12 +36,15 @@ impl Target<'_> {
         for change in self.changes(case) {
             let _ = writeln!(text, "# The hunt has changed {change}");
         }
-        if let Some(note) = note_on_crashes(case) {
+        if let Some(note) = case.note_on_crashes() {
             let _ = writeln!(text, "# Note: {note}");
         }
         let _ = writeln!(text, "protocol = {}", Value::Text(self.located(&scenario.protocol)));
         for protocol in scenario.class.iter_mut().filter_map(|class| class.protocol.as_mut()) {
             protocol.value = self.located(protocol);
+        }
+        for choice in &mut scenario.policy.choices {
+            choice.name.value = self.located(&choice.name);
         }
         if case.strategy.names_folder {
             self.name_folder(&mut scenario);
@@ -48,13 +53,6 @@ impl Target<'_> {
         let Some(Value::Table(mut root)) = scenario.write() else { return text };
         prune_all(&mut root);
         self.locate_streams(&mut root);
-        // Pruning reads each table as a `Scenario` does, which would refuse these keys.
-        case.ready.additions().write_into(&mut root);
-        let mut policy = case.ready.additions().policy();
-        policy.choices.iter_mut().for_each(|choice| choice.name.value = self.located(&choice.name));
-        if let Some(located) = policy.write() {
-            root.insert(PolicySpec::KEY, Span::default(), Node::unwritten(located));
-        }
         for (key, value) in root.entries().iter().map(|entry| (&entry.key, &entry.node.value)) {
             match value {
                 Value::Table(table) if table.is_empty() => {}
@@ -140,12 +138,7 @@ fn replace_text(node: &mut Node, old: &str, new: &str) {
     match &mut node.value {
         Value::Text(text) if text == old => *text = new.into(),
         Value::List(items) => items.iter_mut().for_each(|item| replace_text(item, old, new)),
-        Value::Table(table) => {
-            let keys: Vec<String> = table.entries().iter().map(|entry| entry.key.clone()).collect();
-            for key in keys {
-                table.find_mut(&key).into_iter().for_each(|value| replace_text(value, old, new));
-            }
-        }
+        Value::Table(table) => table.nodes_mut().for_each(|value| replace_text(value, old, new)),
         _ => {}
     }
 }
@@ -169,6 +162,7 @@ fn prune_all(root: &mut Table) {
         let value = match &entry.node.value {
             Value::Table(table) => Value::Table(pruned(&entry.key, table, |node| node.value)),
             Value::List(items) => Value::List(items.iter().filter_map(Node::table).map(item).collect()),
+            Value::Bool(true) => Value::Bool(true),
             _ => continue,
         };
         root.insert(&entry.key, entry.span, Node::unwritten(value));
@@ -202,4 +196,30 @@ fn pruned(key: &str, whole: &Table, wrap: fn(Node) -> Value) -> Table {
         shorter.remove(&entry.key);
         if meant.is_some() && meaning(&shorter) == meant { shorter } else { table }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::Command::Take;
+    use crate::testing::target;
+
+    #[test]
+    fn a_finding_has_the_keys_that_its_run_depends_on() {
+        let more = "strict = true\nlabel_prefix = 'x'\nunchecked = [{ check = 'linearizable', reason = 'why' }]\n\
+                    run.step_limit = '20s'\nnetwork.retransmit = true\ncpu.cores = 1\nhunt = { crash_stop = 1, params = false }";
+        let target = target(&[1], &[(5, 0, Take(1))], more);
+        let case = target.seed(0);
+        let text = target.text(&case, &case.failure().unwrap());
+        let (_, keys) = text.split_once("run = ").unwrap();
+        let expected = r#"{ duration = "1s", seeds = 1, step_limit = "20s" }
+cluster = { nodes = 3 }
+network = { latency = "1ms", retransmit = true }
+disk = { sync = "10ms" }
+cpu = { cores = 1 }
+hunt = { crash_stop = 1 }
+strict = true
+"#;
+        assert!(keys.starts_with(expected), "{text}");
+        assert!(keys.ends_with("[[unchecked]]\ncheck = \"linearizable\"\n"), "{text}");
+    }
 }

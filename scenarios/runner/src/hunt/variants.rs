@@ -7,7 +7,7 @@ use seedbed_sim::distribution::DistributionSpec;
 use super::swarm::{Odds, spread};
 use super::{Case, Line, Target};
 use crate::registry::servers::VARIED_KEYS;
-use crate::scenario::{Additions, Check, ClockSpec, DiskSpec, NetworkSpec, NodeDice, Scenario, Ties};
+use crate::scenario::{Check, ClockSpec, DiskSpec, NetworkSpec, NodeDice, Scenario, Ties, Upgrade};
 
 /// With fewer nodes, one fault is a majority.
 pub(super) const FEW_NODES: u32 = 3;
@@ -45,7 +45,7 @@ impl Target<'_> {
             let nanos = delay.as_ref()?.build(&self.files).ok()?.draw(dice.below(u64::MAX)).max(1);
             constant(Duration::from_nanos(nanos - nanos % 10_u64.pow(nanos.ilog10())))
         };
-        let NetworkSpec { ordered, hints, bandwidth, uplink, downlink, sharing, .. } = it.network;
+        let NetworkSpec { ordered, hints, bandwidth, uplink, downlink, sharing, retransmit, .. } = it.network;
         let latency = fixed(&it.network.latency).or_else(|| constant(NetworkSpec::LATENCY));
         it.network = NetworkSpec {
             latency,
@@ -55,6 +55,7 @@ impl Target<'_> {
             uplink,
             downlink,
             sharing,
+            retransmit,
             ..NetworkSpec::default()
         };
         it.disk = DiskSpec { write: fixed(&it.disk.write), sync: fixed(&it.disk.sync), ..it.disk };
@@ -111,13 +112,13 @@ impl Target<'_> {
     /// The case with nodes that begin with an earlier version, if the protocol has one. The upgrade ends before the run heals, so
     /// conditions are judged as usual.
     pub(super) fn with_upgrade(&self, case: &Case, dice: &mut Dice<'_>) -> Option<Case> {
-        let (versions, additions) = (case.ready.earlier_versions(), case.ready.additions());
-        if versions.is_empty() || additions.upgrade.is_some() || !case.scenario.hunt.params {
+        let versions = case.ready.earlier_versions();
+        if versions.is_empty() || case.scenario.run.upgrade.is_some() || !case.scenario.hunt.params {
             return None;
         }
         let from = versions.start + dice.below(versions.len() as u64) as u16;
         let at = Duration::from_millis(dice.below(case.duration.as_millis().max(1)));
-        let mut case = self.amended(case, Additions { upgrade: Some((from, at)), ..additions }, |_| ())?;
+        let mut case = self.changed(case, |it| it.run.upgrade = Some(Upgrade { from, at }.into()))?;
         case.invented.push(Invented::Upgrade);
         Some(case)
     }
@@ -125,10 +126,8 @@ impl Target<'_> {
     /// The case with the file's own value in the place of an invented one.
     pub(super) fn reverted(&self, case: &Case, setting: &Invented) -> Option<Case> {
         let file = &self.case.scenario;
-        let mut additions = case.ready.additions();
-        additions.upgrade.take_if(|_| *setting == Invented::Upgrade);
-        let mut case = self.amended(case, additions, |it| match setting {
-            Invented::Upgrade => {}
+        let mut case = self.changed(case, |it| match setting {
+            Invented::Upgrade => it.run.upgrade = None,
             Invented::Nodes => it.cluster.clone_from(&file.cluster),
             Invented::Latency => it.network.latency.clone_from(&file.network.latency),
             Invented::Sync => it.disk.sync.clone_from(&file.disk.sync),

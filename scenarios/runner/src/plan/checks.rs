@@ -3,11 +3,11 @@
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Probability, Problem, Problems, Spanned};
 use seedbed_contract::{Check, Duration};
+use serde::{Deserialize, Serialize};
 
 use super::Plan;
 use super::declarations::Declarations;
-use crate::scenario::additions::FinalConditions;
-use crate::scenario::{self, Additions, Expect, Rule, Scenario, Unchecked};
+use crate::scenario::{self, Expect, Rule, Scenario};
 
 /// Any protocol has this check, but only in a scenario that names it.
 pub(crate) const BOUNDED_STATE: Check = Check {
@@ -31,6 +31,15 @@ pub(crate) enum Origin {
     Unnamed,
 }
 
+/// The conditions that give a warning if they are false at the end of a run in which `eventually` holds.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct FinalConditions {
+    pub(crate) names: Vec<String>,
+    /// Whether a sound protocol may make them false for a moment after the healing. `converged` is false while a command is under
+    /// way, and lost heartbeats can cause an election.
+    pub(crate) may_flicker: bool,
+}
+
 /// The checks of a scenario that are meant for its protocol, with their indices. Each is one rule.
 pub(crate) fn written(scenario: &Scenario) -> impl Iterator<Item = (usize, &scenario::Check)> {
     scenario.check.iter().enumerate().filter(|(_, check)| check.is_for(&scenario.protocol))
@@ -43,7 +52,7 @@ pub(crate) fn final_conditions(scenario: &Scenario, labels: &[(String, String)])
     let is_settled = |name: &&Spanned<String>| {
         let mut own =
             checks().filter(|check| check.eventually.as_ref().is_some_and(|it| it.value == name.value));
-        own.any(|check| check.stays() || check.expect == Expect::Violated)
+        own.any(|check| check.stays || check.expect == Expect::Violated)
     };
     let named = checks().filter_map(|check| check.eventually.as_ref());
     let network = &scenario.network;
@@ -57,7 +66,7 @@ pub(crate) fn final_conditions(scenario: &Scenario, labels: &[(String, String)])
 }
 
 impl Plan {
-    /// Adds the safety checks that the scenario does not name.
+    /// Adds the safety checks that the scenario does not name, and removes those that it leaves out.
     pub(crate) fn add_safety_checks(
         &mut self,
         scenario: &Scenario,
@@ -66,7 +75,7 @@ impl Plan {
     ) {
         self.origins = vec![Origin::Named; self.rules.len()];
         for (origin, (_, check)) in self.origins.iter_mut().zip(written(scenario)) {
-            if check.stays() {
+            if check.stays {
                 *origin = Origin::Staying;
             }
         }
@@ -84,23 +93,13 @@ impl Plan {
                 self.origins.push(Origin::Unnamed);
             }
         }
+        let all = self.rules.drain(..).zip(self.origins.drain(..));
+        (self.rules, self.origins) = all.filter(|(rule, _)| !scenario.leaves_out(rule)).unzip();
     }
 
     /// Whether it asks for [`BOUNDED_STATE`] beside these checks of its protocol.
     pub(crate) fn measures_growth(&self, own: &[Check]) -> bool {
         self.rules.iter().any(|rule| matches!(rule, Rule::Promise(name) if is_bounded_state(name, own)))
-    }
-
-    /// Applies the additions. That removes the rules that are left out.
-    pub(crate) fn amend(&mut self, additions: &Additions) {
-        assert_eq!(self.rules.len(), self.origins.len());
-        let all = self.rules.drain(..).zip(self.origins.drain(..));
-        let kept = all.filter(|(rule, _)| !additions.leaves_out(rule)).unzip();
-        (self.rules, self.origins) = kept;
-        if additions.retransmit {
-            seedbed_sim::__private::begin_to_retransmit(&mut self.setup.network);
-        }
-        self.additions = additions.clone();
     }
 
     /// The number of rules that the scenario names. They come first.
@@ -120,13 +119,9 @@ pub(crate) fn safety_checks(scenario: &Scenario, declared: &Declarations) -> Vec
 }
 
 /// Refuses to leave out a check that the protocol does not have.
-pub(crate) fn refuse_unknown(
-    unchecked: &[Unchecked],
-    scenario: &Scenario,
-    declared: &Declarations,
-) -> Result<(), Problems> {
+pub(crate) fn refuse_unknown(scenario: &Scenario, declared: &Declarations) -> Result<(), Problems> {
     let known: Vec<&str> = safety_checks(scenario, declared).iter().map(|check| check.name).collect();
-    match unchecked.iter().map(|it| &it.check).find(|name| !known.contains(&name.as_str())) {
+    match scenario.unchecked.iter().map(|it| &it.check).find(|name| !known.contains(&name.as_str())) {
         Some(name) => Err(Problem::unknown(name.span, "safety check of this protocol", name, known).into()),
         None => Ok(()),
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::Preloading;
+use seedbed_contract::workload_keys::Preloading;
 use seedbed_contract::{Duration, NodeId};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::Selector;

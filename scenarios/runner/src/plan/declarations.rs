@@ -1,9 +1,9 @@
 //! The names that a protocol offers to scenarios.
 
-use seedbed_contract::__private::Splittable;
+use seedbed_contract::split::Splittable;
 use seedbed_contract::{Check, Metric};
 
-/// What a plan must know of its protocol. Each field is the result of the method of that name in [`Entry`](crate::run::Entry).
+/// What a plan must know of its protocol. Each field is the result of the method of that name in [`Entry`](crate::registry::entry::Entry).
 pub(crate) struct Declarations {
     pub(crate) metrics: Vec<Metric>,
     pub(crate) metrics_of_role: Vec<Metric>,
@@ -13,6 +13,5 @@ pub(crate) struct Declarations {
     pub(crate) invariants: Vec<Check>,
     pub(crate) roles: &'static [&'static str],
     pub(crate) lies: &'static [&'static str],
-    pub(crate) message_kinds: &'static [&'static str],
-    pub(crate) true_kinds: &'static [&'static str],
+    pub(crate) message_kinds: Vec<&'static str>,
 }

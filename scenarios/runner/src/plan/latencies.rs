@@ -2,14 +2,14 @@
 //!
 //! Each adds columns and samples to all runs. So apart from the main kinds of a core, only those exist that the scenario names.
 
-use seedbed_contract::__private::RequestKind;
 use seedbed_contract::Metric;
+use seedbed_contract::request_kind::RequestKind;
 use seedbed_contract::settings::{Node, Value};
+use serde::{Deserialize, Serialize};
 
 use super::metrics::Column;
 use super::network_metrics::{kept, snake_case};
 use crate::scenario::Scenario;
-use crate::scenario::additions::{LatencyPart, Requests};
 
 pub(crate) const SUFFIX: &str = "_latency_ms";
 const ABOUT: &str = "`latency_ms` of the requests of this kind or workload";
@@ -17,6 +17,23 @@ const ABOUT: &str = "`latency_ms` of the requests of this kind or workload";
 const READERS: [&str; 5] = ["answer", "chart", "check", "comparison", "table"];
 /// The keys within these that do not.
 const PROSE: [&str; 6] = ["name", "title", "caption", "label", "x_label", "y_label"];
+
+/// A part of `latency_ms` as a metric.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct LatencyPart {
+    pub(crate) metric: String,
+    pub(crate) requests: Requests,
+}
+
+/// Some of the requests of a run. Kinds are in snake case.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) enum Requests {
+    Kinds(Vec<String>),
+    /// The protocol does not declare its kinds, so this one may not exist.
+    UndeclaredKind(String),
+    /// By its position.
+    Workload(usize),
+}
 
 pub(crate) fn column(metric: &str) -> Column {
     Column::Samples(Metric::samples(kept(metric.into()), "ms", ABOUT))

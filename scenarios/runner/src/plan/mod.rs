@@ -4,7 +4,7 @@ pub(crate) mod byzantine;
 pub(crate) mod checks;
 pub(crate) mod client_plan;
 pub(crate) mod declarations;
-pub(crate) mod faults;
+pub mod faults;
 pub(crate) mod latencies;
 pub(crate) mod layout;
 pub(crate) mod maelstrom;
@@ -23,15 +23,18 @@ use std::sync::Arc;
 use seedbed_contract::{Duration, Keys, NodeId, Purpose};
 use seedbed_sim::Setup;
 use seedbed_sim::fault::{Generator, Scene, Selector};
+use serde::{Deserialize, Serialize};
 
-use self::checks::Origin;
+use self::checks::{FinalConditions, Origin};
 use self::client_plan::ClientPlan;
+use self::latencies::LatencyPart;
 use self::parts::Parts;
 pub(crate) use self::request_nodes::RequestNodes;
+use self::splits::Split;
 pub(crate) use self::workload_kind::WorkloadKind;
 pub(crate) use self::workload_plan::WorkloadPlan;
 pub(crate) use self::workload_spec::WorkloadSpec;
-use crate::scenario::{Additions, NodeDice, OverlayPlan, Rule, Script};
+use crate::scenario::{NodeDice, OverlayPlan, Rule, Script, Upgrade};
 
 /// A scenario at one point of its sweep, checked and ready.
 #[derive(Debug)]
@@ -43,7 +46,7 @@ pub struct Plan {
     /// What the neighbours of nodes are drawn from.
     pub(crate) overlay: Option<OverlayPlan>,
     /// The kinds of messages, if runs count their traffic.
-    pub(crate) counted_kinds: Option<&'static [&'static str]>,
+    pub(crate) counted_kinds: Option<Vec<&'static str>>,
     /// The nodes that are absent until they join.
     pub(crate) newcomers: Vec<NodeId>,
     /// Whether runs count the nodes that join and leave.
@@ -66,7 +69,16 @@ pub struct Plan {
     pub(crate) origins: Vec<Origin>,
     /// The safety checks of the protocol with these settings.
     pub(crate) safety: Vec<Rule>,
-    pub(crate) additions: Additions,
+    pub(crate) measurements: Measurements,
+    /// The condition that ends the time before healing.
+    pub(crate) end_when: Option<String>,
+    /// How long a step may compute or be blocked, if the scenario says it.
+    pub(crate) step_limit: Option<Duration>,
+    pub(crate) upgrade: Option<Upgrade>,
+    /// The maximum number of nodes that a hunt crashes, if the scenario names the fault model crash-stop.
+    pub(crate) crash_stop: Option<u32>,
+    /// Whether one of its policies is a guest.
+    pub has_guest_policy: bool,
     /// One for each workload.
     pub clients: Vec<ClientPlan>,
     /// What generates the requests of a run.
@@ -79,6 +91,17 @@ pub struct Plan {
     pub dice: NodeDice,
     /// The parts of the scenario that may turn out to have no effect.
     pub parts: Parts,
+}
+
+/// What the runs of a point measure besides the usual. This follows from its labels and from the columns of other points, so a
+/// [`Scenario`](crate::scenario::Scenario) alone does not tell it.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Measurements {
+    pub(crate) final_conditions: FinalConditions,
+    /// The metrics that have the latencies of some requests only.
+    pub(crate) latencies: Vec<LatencyPart>,
+    /// The parts of the protocol's metrics that the scenario names.
+    pub(crate) splits: Vec<Split>,
 }
 
 impl Plan {

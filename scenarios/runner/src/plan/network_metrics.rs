@@ -62,17 +62,13 @@ pub(crate) const OF_OVERLAY: [Metric; 7] =
 
 /// The metrics of runs that count the traffic of this protocol.
 pub(super) fn of_traffic(declared: &Declarations) -> Vec<Metric> {
-    let of_variants = declared.message_kinds.iter().map(|kind| OfKind::new(kind, ""));
-    let of_true_kinds = declared
-        .true_kinds
-        .iter()
-        .map(|kind| OfKind::new(kind, ", which also count for the kind that carries them"));
-    let by_kind = of_variants.chain(of_true_kinds).flat_map(|it| [it.messages, it.bytes]);
+    let of_kinds = declared.message_kinds.iter().map(|kind| OfKind::new(kind));
+    let by_kind = of_kinds.flat_map(|it| [it.messages, it.bytes]);
     [BYTES, BUSIEST_SHARE, NODE_MESSAGES, NODE_BYTES_OUT, NODE_BYTES_IN].into_iter().chain(by_kind).collect()
 }
 
 /// Adds what a meter has counted.
-pub(crate) fn note_traffic(meter: &Meter, true_kinds: &[&'static str], findings: &mut Findings) {
+pub(crate) fn note_traffic(meter: &Meter, findings: &mut Findings) {
     let bytes = |volume: &Volume| volume.bytes as f64;
     let all: f64 = meter.from.iter().map(bytes).sum();
     findings.number(BYTES.name, all);
@@ -82,10 +78,8 @@ pub(crate) fn note_traffic(meter: &Meter, true_kinds: &[&'static str], findings:
         .insert(NODE_MESSAGES.name, meter.from.iter().map(|volume| volume.messages as f64).collect());
     findings.samples.insert(NODE_BYTES_OUT.name, meter.from.iter().map(bytes).collect());
     findings.samples.insert(NODE_BYTES_IN.name, meter.to.iter().map(bytes).collect());
-    let none = Volume::default();
-    let of_true_kinds = true_kinds.iter().map(|kind| (kind, meter.by_true_kind.get(kind).unwrap_or(&none)));
-    for (kind, volume) in meter.kinds.iter().zip(&meter.by_kind).chain(of_true_kinds) {
-        let metrics = OfKind::new(kind, "");
+    for (kind, volume) in meter.kinds.iter().zip(&meter.by_kind) {
+        let metrics = OfKind::new(kind);
         findings.number(metrics.messages.name, volume.messages as f64);
         findings.number(metrics.bytes.name, bytes(volume));
     }
@@ -112,10 +106,10 @@ struct OfKind {
 }
 
 impl OfKind {
-    fn new(kind: &str, remark: &str) -> Self {
+    fn new(kind: &str) -> Self {
         let stem = snake_case(kind);
         let metric = |what: &str, unit| {
-            let about = format!("{what} of the kind `{kind}` that nodes sent to other nodes{remark}");
+            let about = format!("{what} of the kind `{kind}` that nodes sent to other nodes");
             Metric::number(kept(format!("traffic_{what}_{stem}")), unit, kept(about))
         };
         Self { messages: metric("messages", ""), bytes: metric("bytes", "B") }

@@ -6,7 +6,7 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::settings::{Problem, Problems, Span, Spanned};
 use seedbed_contract::{Duration, NodeId, import};
-use seedbed_reports::__private::shows_requests;
+use seedbed_reports::requests::shows_requests;
 use seedbed_reports::sample_columns;
 use seedbed_sim::clock::Clocks;
 use seedbed_sim::distribution::{Distribution, DistributionSpec, Files, Reading, RowsUsed};
@@ -23,10 +23,10 @@ use super::declarations::Declarations;
 use super::layout::Layout;
 use super::metrics::{self, Column, Measured};
 use super::parts::Parts;
-use super::{Plan, byzantine};
+use super::{Measurements, Plan, byzantine};
 use crate::scenario::{
-    Additions, Arrivals, ChartSpec, ClassSpec, ConductSpec, Exception, Fault, OverlayPlan, Rule, Scenario,
-    Threshold, Ties, What, distribution, members,
+    Arrivals, ChartSpec, ClassSpec, ConductSpec, Exception, Fault, OverlayPlan, Rule, Scenario, Threshold,
+    Ties, What, distribution, members,
 };
 
 /// Collects problems while values are built.
@@ -88,7 +88,7 @@ pub(crate) fn prepare(
         protocol: scenario.protocol.value.clone(),
         setup,
         overlay,
-        counted_kinds: scenario.counts_traffic().then_some(declared.message_kinds),
+        counted_kinds: scenario.counts_traffic().then(|| declared.message_kinds.clone()),
         newcomers: newcomers(&generators),
         counts_turnover: scenario.has_turnover(),
         generators,
@@ -99,7 +99,12 @@ pub(crate) fn prepare(
         events_max: scenario.run.events_max,
         origins: Vec::new(),
         safety: Vec::new(),
-        additions: Additions::default(),
+        measurements: Measurements::default(),
+        end_when: scenario.run.end_when.as_ref().map(|condition| condition.value.clone()),
+        step_limit: scenario.run.step_limit,
+        upgrade: scenario.run.upgrade.as_ref().map(|upgrade| upgrade.value.clone()),
+        crash_stop: scenario.hunt.crash_stop,
+        has_guest_policy: scenario.policy.guest().is_some(),
         rules,
         clients,
         workload,
@@ -206,6 +211,9 @@ impl Builder<'_> {
         }
         if let Some(overhead) = self.distribution(spec.overhead.as_ref()) {
             network = network.with_overhead(overhead);
+        }
+        if spec.retransmit {
+            network.begin_to_retransmit();
         }
         let access = spec.access().unwrap_or(Access { uplink: None, downlink: None, sharing: spec.sharing });
         (Some(network.with_access(access)), regions)
@@ -414,7 +422,7 @@ impl Builder<'_> {
                 self.problems.push(problem.expected(format!("at most {}", scenario.run.heal)));
             }
             if let Some(within) = check.within.as_ref().filter(|within| within.value == scenario.run.heal)
-                && check.stays()
+                && check.stays
             {
                 let problem =
                     Problem::new(within.span, "this leaves no time in which the condition could stay true");
@@ -453,24 +461,23 @@ impl Builder<'_> {
         layout: &Layout<'_>,
     ) -> Option<ClientPlan> {
         let workload = &scenario.workload[position];
-        self.target(&workload.to, declared, layout);
-        if workload.to.has(&|part| matches!(part, Selector::Twin(_))) {
+        let to = workload.target();
+        self.target(&to, declared, layout);
+        if to.has(&|part| matches!(part, Selector::Twin(_))) {
             let message = "clients know only identities: each command reaches one of two twins at random";
-            self.problems.push(
-                Problem::new(workload.to.span, message).help("write a `[[command]]` with `twin = true`"),
-            );
+            self.problems
+                .push(Problem::new(to.span, message).help("write a `[[command]]` with `twin = true`"));
         }
-        if workload.quorum > 1 && matches!(&workload.to.value, Selector::One(name) if !layout.has_class(name))
-        {
+        if workload.quorum > 1 && matches!(&to.value, Selector::One(name) if !layout.has_class(name)) {
             let message = "`quorum` is more than the nodes that `to` selects: write `to = \"all\"`";
-            self.problems.push(Problem::new(workload.to.span, message));
+            self.problems.push(Problem::new(to.span, message));
         }
         if workload.quorum > scenario.cluster.nodes {
             let message = format!(
                 "`quorum` is {}, but the cluster has {} nodes",
                 workload.quorum, scenario.cluster.nodes
             );
-            self.problems.push(Problem::new(workload.to.span, message));
+            self.problems.push(Problem::new(to.span, message));
         }
         let sends_rows = row_times.is_some();
         let arrivals = match &workload.arrivals {
@@ -506,7 +513,7 @@ impl Builder<'_> {
             arrivals,
             sends_rows,
             preloading: None,
-            to: match &workload.to.value {
+            to: match &to.value {
                 // `any` draws other nodes, so it can replace `random(1)` only where no seed of an earlier version would change.
                 Selector::Random(1) if scenario.has_population() => Selector::Any,
                 to => to.clone(),
@@ -522,7 +529,7 @@ impl Builder<'_> {
                 patience: workload.patience,
                 backoff: workload.backoff,
                 quorum: workload.quorum,
-                repeat_writes: scenario.workload.repeats_writes[position],
+                repeat_writes: workload.repeat_writes,
             },
         })
     }

@@ -2,16 +2,26 @@
 //!
 //! As with [latencies](super::latencies), only those exist that the scenario names.
 
-use seedbed_contract::__private::{Group, MetricPart, SplitBy, Splittable};
+use seedbed_contract::split::{Group, MetricPart, SplitBy, Splittable};
 use seedbed_contract::{Metric, NodeId};
+use serde::{Deserialize, Serialize};
 
 use super::Plan;
 use super::metrics::Column;
 use super::network_metrics::{kept, snake_case};
 use crate::scenario::Scenario;
-use crate::scenario::additions::Split;
 
 const ABOUT: &str = "of this workload or class only";
+
+/// The part of a protocol's metric that belongs to one workload or class.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct Split {
+    pub(crate) metric: String,
+    /// The protocol's metric.
+    pub(crate) whole: String,
+    /// That of the workload or class.
+    pub(crate) position: usize,
+}
 
 /// All parts that a scenario could name.
 pub(crate) fn possible(scenario: &Scenario, splittable: &[Splittable]) -> Vec<Split> {

@@ -56,8 +56,8 @@ impl Registry {
         if self.names_unloaded_guest(assigned.root()) {
             return Ok(document);
         }
-        let keys = self.key_names();
-        let is_taken = |alias: &str| self.is_table_name(alias) || keys.of_tables.contains(alias);
+        let parameters = self.table_parameters();
+        let is_taken = |alias: &str| self.is_table_name(alias) || parameters.contains(alias);
         let free = self.aliases.iter().filter(|(_, alias)| !is_taken(alias));
         document.with_table_aliases(TableAliases(free.map(|(&stored, &alias)| (alias, stored)).collect()))
     }

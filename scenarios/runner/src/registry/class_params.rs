@@ -1,7 +1,7 @@
 //! Warns of the parameters of a class that its nodes do not read, or that other nodes decide.
 
-use seedbed_contract::__private::Readers;
 use seedbed_contract::settings::{Node, Value};
+use seedbed_contract::unused_key::Readers;
 use seedbed_contract::{NodeId, UnusedKey};
 use seedbed_sim::Classes;
 

@@ -3,9 +3,10 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use seedbed_contract::__private::{RequestKind, Splittable};
 use seedbed_contract::policy::{Decision, Policies};
+use seedbed_contract::request_kind::RequestKind;
 use seedbed_contract::settings::{Node, Problems, Shape};
+use seedbed_contract::split::Splittable;
 use seedbed_contract::{Check, Directions, Metric};
 use seedbed_sim::distribution::Files;
 
@@ -79,12 +80,8 @@ pub trait Entry: Any + Send + Sync {
         &[]
     }
     /// The variants of its messages, if they are an enum.
-    fn message_kinds(&self) -> &'static [&'static str] {
-        &[]
-    }
-    /// See [`Wire::true_kinds`](seedbed_contract::Wire::true_kinds).
-    fn true_kinds(&self) -> &'static [&'static str] {
-        &[]
+    fn message_kinds(&self) -> Vec<&'static str> {
+        Vec::new()
     }
     /// What of its commands needs a simulation: the key that asks for it, and why.
     fn unreal(&self, scenario: &Scenario) -> Option<(&'static str, String)>;
@@ -119,6 +116,5 @@ pub(crate) fn declarations(entry: &dyn Entry) -> Declarations {
         roles: entry.roles(),
         lies: entry.lies(),
         message_kinds: entry.message_kinds(),
-        true_kinds: entry.true_kinds(),
     }
 }

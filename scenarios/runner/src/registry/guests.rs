@@ -1,4 +1,6 @@
 //! Guests: protocols that are not compiled into the program. A scenario names their code, as in `gossip.py:Gossip`.
+//!
+//! The runner knows no other language. A program that does gives its [`Registry`] a [`Loader`].
 
 use std::io::Write;
 use std::path::Path;
@@ -106,7 +108,7 @@ pub trait Loader: Send + Sync {
         Err("in this program, all nodes run the same protocol".into())
     }
 
-    /// The command that starts a process which calls [`serve`](crate::run::guests::serve).
+    /// The command that starts a process which calls [`serve`](crate::batch::workers::serve).
     fn worker(&self) -> Command;
 
     /// Lets the next run in this process stop in a debugger.

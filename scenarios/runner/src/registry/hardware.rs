@@ -1,6 +1,6 @@
 //! Hands what a scenario says of its machines to the protocol, and what the protocol knows of its CPUs to the simulator.
 
-use seedbed_contract::__private::{Bandwidths, Hardware, Latencies, NodeClass, NodeHardware};
+use seedbed_contract::hardware::{Bandwidths, Hardware, Latencies, NodeClass, NodeHardware};
 use seedbed_contract::settings::{Node, Problem, Rate};
 use seedbed_contract::{NodeId, NodeTariff, Subject};
 use seedbed_sim::network::Network;

@@ -2,26 +2,26 @@
 
 mod aliases;
 mod class_params;
-pub(crate) mod entry;
-pub(crate) mod guests;
+pub mod entry;
+pub mod guests;
 mod hardware;
-mod key_names;
 pub(crate) mod mixed;
-pub(crate) mod policies;
+pub mod policies;
 pub mod programs;
-pub(crate) mod refuse;
-pub(crate) mod registration;
+pub mod refuse;
+pub mod registration;
 pub(crate) mod scenario_files;
 pub mod servers;
-pub(crate) mod streams;
+pub mod streams;
 pub(crate) mod summaries;
+mod table_parameters;
 mod with_policies;
 
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use seedbed_contract::Subject;
-use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::{Node, Problem, Shape, Spanned, Table, Value};
 use seedbed_sim::distribution::Files;
 
@@ -40,7 +40,7 @@ pub struct Registry {
     /// The aliases of protocols, by their stored names.
     aliases: OrderedMap<&'static str, &'static str>,
     /// Those of `entries`, once a scenario has needed them.
-    key_names: OnceLock<Arc<key_names::KeyNames>>,
+    table_parameters: OnceLock<Arc<OrderedSet<String>>>,
     library: Library,
     policies: policies::Known,
     loader: Option<Arc<dyn Loader>>,
@@ -78,7 +78,7 @@ impl Registry {
         driver: Option<Arc<dyn Driver<P>>>,
     ) -> Self {
         self.entries.insert(name, Box::new(Registration { driver, description }));
-        self.key_names.take();
+        self.table_parameters.take();
         self
     }
 
@@ -88,7 +88,7 @@ impl Registry {
         Self { library, ..self }
     }
 
-    /// Lets files name the code of [guests](crate::run::guests).
+    /// Lets files name the code of [guests].
     #[must_use]
     pub fn with_loader(self, loader: Arc<dyn Loader>) -> Self {
         Self { loader: Some(loader), ..self }

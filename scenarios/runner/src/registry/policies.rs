@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use seedbed_contract::MetricKind;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::policy::{Decision, Definition, Key, KindOf, Policies, Policy};
-use seedbed_contract::settings::{Aliases, Node, Problem, Problems, Setting, Spanned, Table, Value};
+use seedbed_contract::settings::{Node, Problem, Problems, Setting, Spanned, Table, Value};
 use seedbed_sim::distribution::Files;
 
 use super::Registry;
@@ -269,12 +269,11 @@ impl PolicySpec {
     pub fn set_built_in(&self, entry: &dyn Entry, params: &mut Node) -> Result<(), Problem> {
         for PolicyChoice { kind, name } in &self.choices {
             let decision = decision_of(entry, kind)?;
-            let aliases = Aliases::of([entry.params()]);
             let is_built_in = decision.is_built_in(name);
             let tuned_by = if is_built_in { &[] } else { decision.tuned_by.as_slice() };
             for key in decision.key.iter().chain(tuned_by) {
                 if let Key::Param(path) = key
-                    && let Some(written) = format::find_path(params, path, &aliases)
+                    && let Some(written) = format::find_path(params, path)
                     && written.text() != Some(name.as_str())
                 {
                     let message = format!("`{key}` has no effect: `policy.{}` replaces it", kind.value);
@@ -282,7 +281,7 @@ impl PolicySpec {
                 }
             }
             match decision.key {
-                Some(Key::Param(path)) if is_built_in => format::set_path(params, path, name, &aliases)?,
+                Some(Key::Param(path)) if is_built_in => format::set_path(params, path, name)?,
                 Some(_) if is_built_in => {
                     let message = format!("each request names its own built-in {} policy", kind.value);
                     return Err(Problem::new(name.span, message).help("remove this key"));

@@ -16,13 +16,15 @@ const MEASURED: &str =
 
 const REAL_BYTES: &str = "carries real bytes only";
 
-/// What a user can do who needs the real engine, and whose program lacks it.
-#[must_use]
-pub fn way_to_real_engine(registry: &Registry) -> &'static str {
-    if cfg!(unix) {
-        registry.library().larger_program
-    } else {
-        "the real engine needs Linux or macOS. On Windows, try WSL 2"
+impl Registry {
+    /// What a user can do who needs the real engine, and whose program lacks it.
+    #[must_use]
+    pub fn way_to_real_engine(&self) -> &'static str {
+        if cfg!(unix) {
+            self.library().larger_program
+        } else {
+            "the real engine needs Linux or macOS. On Windows, try WSL 2"
+        }
     }
 }
 
@@ -50,7 +52,7 @@ pub(crate) fn refuse(
         refuse_on_machines(scenario, &mut cannot);
     }
     if registry.find(&scenario.protocol).is_some_and(|entry| entry.attachment().is_none()) {
-        cannot(&["protocol"], "is not part of this program", way_to_real_engine(registry));
+        cannot(&["protocol"], "is not part of this program", registry.way_to_real_engine());
     }
     if scenario.cluster.nodes > NODES_MAX {
         let why = format!("runs at most {NODES_MAX} nodes");
@@ -167,23 +169,21 @@ fn refuse_on_machines(scenario: &Scenario, cannot: &mut impl FnMut(&[&str], &str
 
 /// A node does as many jobs at once as it has cores; how fast, and by whose turn, is this machine's.
 fn refuse_cpus(cpu: &CpuSpec, cannot: &mut impl FnMut(&[&str], &str, &str)) {
-    let usual = CpuSpec::default();
-    let mut look = |path: &[&str], cores: u32, speed: f64| {
-        if cores > CORES_MAX {
+    let mut look = |path: &[&str], cores: Option<u32>, speed: Option<f64>| {
+        if cores.is_some_and(|cores| cores > CORES_MAX) {
             let why = format!("runs at most {CORES_MAX} concurrent jobs of a node");
             cannot(&[path, &["cores"]].concat(), &why, "each job needs a thread of this machine");
         }
-        if speed != usual.speed {
+        if speed.is_some_and(|speed| speed != 1.0) {
             let why = "cannot set the speed of the CPUs that run jobs";
             cannot(&[path, &["speed"]].concat(), why, MEASURED);
         }
     };
     look(&["cpu"], cpu.cores, cpu.speed);
     for (index, node) in cpu.node.iter().enumerate() {
-        let (cores, speed) = (node.cores.unwrap_or(usual.cores), node.speed.unwrap_or(usual.speed));
-        look(&["cpu", "node", &index.to_string()], cores, speed);
+        look(&["cpu", "node", &index.to_string()], node.cores, node.speed);
     }
-    if cpu.discipline != usual.discipline {
+    if cpu.discipline != CpuSpec::default().discipline {
         cannot(&["cpu", "discipline"], "cannot set the order of jobs", MEASURED);
     }
 }

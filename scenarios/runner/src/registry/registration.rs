@@ -3,12 +3,13 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use seedbed_contract::__private::{
-    Fitting, ModelRemarks, RequestKind, Splittable, read_generator, workload_setup,
-};
+use seedbed_contract::hardware::{Fitting, ModelRemarks};
 use seedbed_contract::policy::{Decision, Policies};
 use seedbed_contract::ready::LINEARIZABLE;
+use seedbed_contract::request_kind::RequestKind;
 use seedbed_contract::settings::{Node, Problem, Problems, Setting, Shape, Span, Table, Value, with_files};
+use seedbed_contract::split::Splittable;
+use seedbed_contract::workload_keys::{read_generator, workload_setup};
 use seedbed_contract::{Check, Directions, Metric, NodeId, Subject, Wire};
 use seedbed_sim::Classes;
 use seedbed_sim::distribution::Files;
@@ -65,10 +66,10 @@ impl<P: Subject> Registration<P> {
         let mut plan =
             prepare(scenario, &declared, files, &|workload, file| P::arrivals(&loads[workload], file))?;
         plan.workload.fits::<P>(self.description.nature(&config), scenario.protocol.span)?;
-        for ((clients, load), names_target) in
-            plan.clients.iter_mut().zip(&loads).zip(&scenario.workload.names_target)
-        {
-            if !names_target && let Some(serving) = P::serving_nodes(&config, load, scenario.cluster.nodes) {
+        for ((clients, load), workload) in plan.clients.iter_mut().zip(&loads).zip(scenario.workload.iter()) {
+            if workload.to.is_none()
+                && let Some(serving) = P::serving_nodes(&config, load, scenario.cluster.nodes)
+            {
                 clients.send_to_any_of(&serving, scenario.cluster.nodes);
             }
         }
@@ -91,7 +92,7 @@ impl<P: Subject> Registration<P> {
             ((workload.attempts > 1 || workload.quorum > 1) && P::client(load).is_some()).then_some(workload)
         }) {
             let message = "the protocol has clients of its own, which follow neither `attempts` nor `quorum`";
-            return Err(Problem::new(workload.to.span, message).help("remove these keys").into());
+            return Err(Problem::new(workload.target().span, message).help("remove these keys").into());
         }
         let shared = read_params::<P>(&settings, scenario);
         let mut by_class = vec![shared.clone(); scenario.class.len()];
@@ -257,11 +258,8 @@ impl<P: Subject> Entry for Registration<P> {
         };
         self.description.read_load(None).is_ok_and(is_named)
     }
-    fn message_kinds(&self) -> &'static [&'static str] {
-        seedbed_sim::network::kinds::<P::Message>()
-    }
-    fn true_kinds(&self) -> &'static [&'static str] {
-        P::Message::true_kinds()
+    fn message_kinds(&self) -> Vec<&'static str> {
+        P::Message::kinds()
     }
     fn unreal(&self, scenario: &Scenario) -> Option<(&'static str, String)> {
         // What cannot be read is told elsewhere.

@@ -14,7 +14,7 @@ pub const PROTOCOL: &str = SERVERS_PROTOCOL;
 /// The key of `[params]` with the folder of the user's files. A shrunk scenario sets it, because it is saved elsewhere.
 pub const FOLDER_KEY: &str = "folder";
 /// The keys of `[params]` that a hunt sets to true in some runs, unless the file sets them.
-pub const VARIED_KEYS: [&str; 2] = ["shuffle_threads", "cut_reads"];
+pub(crate) const VARIED_KEYS: [&str; 2] = ["shuffle_threads", "cut_reads"];
 /// The metric with the time at which the servers have first shown that they work. A hunt adds its faults after that.
 pub const READY_METRIC: &str = "ready_ms";
 

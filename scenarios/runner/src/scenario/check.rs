@@ -35,8 +35,25 @@ settings! {
         pub only: BTreeMap<String, Spanned<String>> = BTreeMap::new();
         /// Whether the check must hold in every run, or be violated in at least one.
         pub expect: Expect = Expect::Holds;
+        /// With `eventually`: whether the condition must also stay true, from `within` to the end of the run. The default of
+        /// `within` is then half of `run.heal`.
+        pub stays: bool = false;
     }
     verify = Check::consistent;
+}
+
+settings! {
+    /// A safety check that runs do not judge. The results name it.
+    pub(crate) struct Unchecked {
+        /// A safety check of the protocol, or `linearizable`.
+        pub(crate) check: Spanned<String>;
+        /// Why it is left out, for the report.
+        pub(crate) reason: String = String::new(), in 0..=400;
+        /// The protocols for which it is left out. Default: all.
+        pub(crate) protocol: Vec<Spanned<String>> = Vec::new();
+        /// The points of the sweep at which it is left out, by their labels. Default: all.
+        pub(crate) only: BTreeMap<String, Spanned<String>> = BTreeMap::new();
+    }
 }
 
 choice! {
@@ -76,13 +93,14 @@ impl Check {
             protocol: Vec::new(),
             only: BTreeMap::new(),
             expect: Expect::Holds,
+            stays: false,
         }
     }
 
     fn consistent(&self) -> Result<(), (&'static str, String)> {
         let given: Vec<&'static str> = [
             ("check", self.check.is_some()),
-            ("always", self.always.is_some() && !self.stays()),
+            ("always", self.always.is_some()),
             ("eventually", self.eventually.is_some()),
             ("metric", self.metric.is_some()),
         ]
@@ -95,14 +113,11 @@ impl Check {
             [only] if *only != "eventually" && self.within.is_some() => {
                 Err(("within", "works only with `eventually`".into()))
             }
+            [only] if *only != "eventually" && self.stays => {
+                Err(("stays", "works only with `eventually`".into()))
+            }
             _ => Ok(()),
         }
-    }
-
-    /// Whether its condition must become true and stay true. That is "eventually always", so both fields name the condition.
-    #[must_use]
-    pub fn stays(&self) -> bool {
-        self.eventually.is_some() && self.always == self.eventually
     }
 
     /// Whether `only` selects the point with these labels.
@@ -130,12 +145,26 @@ impl Check {
     /// The name of the check in reports.
     #[must_use]
     pub fn label(&self) -> String {
-        self.name.clone().or_else(|| self.rule().map(|rule| rule.to_string())).unwrap_or_default()
+        let stays = if self.stays { ", and stays" } else { "" };
+        self.name.clone().or_else(|| self.rule().map(|rule| format!("{rule}{stays}"))).unwrap_or_default()
+    }
+}
+
+impl Unchecked {
+    /// Leaves a check out for all protocols and points, without a reason.
+    pub(crate) const fn everywhere(check: Spanned<String>) -> Self {
+        Self { check, reason: String::new(), protocol: Vec::new(), only: BTreeMap::new() }
+    }
+
+    /// Whether it is meant for the point with this protocol and these labels.
+    pub(crate) fn applies(&self, protocol: &str, labels: &[(String, String)]) -> bool {
+        (self.protocol.is_empty() || self.protocol.iter().any(|name| name.value == protocol))
+            && selects(&self.only, labels)
     }
 }
 
 /// Whether the point with these labels has all that `only` asks for.
-pub(super) fn selects(only: &BTreeMap<String, Spanned<String>>, labels: &[(String, String)]) -> bool {
+fn selects(only: &BTreeMap<String, Spanned<String>>, labels: &[(String, String)]) -> bool {
     only.iter().all(|(axis, label)| labels.iter().any(|(name, value)| name == axis && *value == label.value))
 }
 

@@ -60,7 +60,7 @@ variants! {
             /// The real system whose measured availability the nodes follow.
             profile: Option<Spanned<Profile>> = None;
             /// With `profile`: the distribution that was fitted to the measured times. Default: gamma.
-            distribution alias "law": Option<Fit> = None;
+            distribution: Option<Fit> = None;
             /// With `profile`: how long an hour of the profile lasts in the simulation. Default: an hour.
             scale: Option<Duration> = None, in HOURS;
             /// Without `profile`: how long a node is up.
@@ -339,7 +339,7 @@ impl Fault {
 
     /// Whether each node of its target has a process of its own; then the target must stay the same.
     #[must_use]
-    pub const fn is_by_node(&self) -> bool {
+    pub(crate) const fn is_by_node(&self) -> bool {
         self.each || matches!(self.what, What::Churn { .. } | What::ChurnTrace { .. } | What::Join { .. })
     }
 
@@ -351,7 +351,7 @@ impl Fault {
 
     /// The selectors in it, to be checked against the cluster.
     #[must_use]
-    pub fn selectors(&self) -> Vec<&Spanned<Selector>> {
+    pub(crate) fn selectors(&self) -> Vec<&Spanned<Selector>> {
         match &self.what {
             What::Partition { sides } => sides.iter().collect(),
             What::Cut { from, to, .. } | What::Lossy { from, to, .. } | What::Slow { from, to, .. } => {
@@ -387,7 +387,7 @@ impl Fault {
 
     /// When the fault begins to occur, if `when` is as it would be from the beginning of the run.
     #[must_use]
-    pub fn delayed(&self, when: When) -> When {
+    pub(crate) fn delayed(&self, when: When) -> When {
         match self.start {
             Some(start) => When::From(Time::ZERO + start, Box::new(when)),
             None => when,
@@ -398,7 +398,7 @@ impl Fault {
     ///
     /// # Errors
     /// If a file of samples or a trace cannot be read.
-    pub fn generator(&self, nodes: &[NodeId], files: &dyn Files) -> Result<Generator, Problem> {
+    pub(crate) fn generator(&self, nodes: &[NodeId], files: &dyn Files) -> Result<Generator, Problem> {
         self.generator_with_names(nodes, &[], files)
     }
 

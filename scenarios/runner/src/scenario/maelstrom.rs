@@ -117,7 +117,7 @@ impl MaelstromSpec {
 
     /// The least `run.heal` in which the final reads fit. Zero if the workload has none.
     #[must_use]
-    pub fn time_for_final_reads(&self) -> Duration {
+    pub(crate) fn time_for_final_reads(&self) -> Duration {
         if self.workload.has_final_reads() { self.quiet + self.timeout } else { Duration::ZERO }
     }
 }

@@ -4,7 +4,6 @@
 //! Each section is a struct whose fields are its keys; messages, schema and listings come from the same
 //! declarations.
 
-pub(crate) mod additions;
 mod byzantine;
 mod check;
 pub(crate) mod class;
@@ -28,14 +27,14 @@ use seedbed_sim::distribution::{Distribution, DistributionSpec, DistributionSpec
 use seedbed_sim::fault::Selector;
 use seedbed_sort::ColdSort;
 
-pub(crate) use additions::Unchecked;
-pub use additions::{Additions, ScenarioFile};
 pub use byzantine::{Behaviour, ConductSpec};
+pub(crate) use check::Unchecked;
 pub use check::{Check, Comparison, Expect, Rule, Threshold};
 pub(crate) use class::members;
 pub use class::{ChurnSpec, ClassSpec};
 pub(crate) use comparison::ComparisonSpec;
-pub use cpu::{CpuOf, CpuSpec, speed_of};
+pub(crate) use cpu::speed_of;
+pub use cpu::{CpuOf, CpuSpec};
 pub use fault::{DiskLoss, Fault, What};
 pub use maelstrom::{MaelstromSpec, MaelstromWorkload, Nemesis, Topology};
 pub use network::{BurstSpec, Exception, NetworkSpec, ReorderSpec};
@@ -46,8 +45,7 @@ pub use policy::PolicySpec;
 pub use reference::{ReferenceSpec, Several};
 pub use report::{AnswerSpec, AxisEnd, ChartSpec, Kind, Statistic, TableSpec};
 pub use script::{
-    AddedFault, CommandSpec, CrashSpec, DrawSpec, ExploreSpec, HuntSpec, Json, MessageFate, MessageSpec,
-    PastSpec, Script,
+    CommandSpec, CrashSpec, DrawSpec, ExploreSpec, HuntSpec, Json, MessageFate, MessageSpec, PastSpec, Script,
 };
 pub use workload::{Arrivals, Workload, Workloads};
 
@@ -56,7 +54,7 @@ use crate::format::{Assignments, Axis};
 /// The maximum number of nodes a scenario may have.
 pub const NODES_MAX: u32 = 10_000_000;
 /// The maximum number of seeds a run may have.
-pub const SEEDS_MAX: u64 = 1_000_000;
+pub(crate) const SEEDS_MAX: u64 = 1_000_000;
 
 settings! {
     /// A scenario: one file, one experiment.
@@ -116,6 +114,17 @@ settings! {
         /// The keys and values that `--quick` sets: small sizes for a quick look or for continuous
         /// integration.
         pub quick: Assignments = Assignments::default();
+        /// The policy for each decision of the protocol, such as `node = "mine.py:Mine"`, and its parameters in `params.KIND`.
+        pub policy: PolicySpec = PolicySpec::default();
+        /// Whether the experiment also fails on a violation of a safety check that it does not name, and on a named check that
+        /// no run could judge.
+        pub strict: bool = false;
+        /// The safety checks that are left out. Runs judge all others, also those that `check` does not name.
+        pub(crate) unchecked: Vec<Unchecked> = Vec::new(), in 0..=100;
+        /// The paired differences in the report.
+        pub(crate) comparison: Vec<ComparisonSpec> = Vec::new(), in 0..=100;
+        /// Replaces the file's name in the labels for LaTeX.
+        pub label_prefix: String = String::new(), in 0..=60;
     }
 }
 
@@ -134,6 +143,11 @@ impl Scenario {
     /// Whether runs count messages and bytes by node and by kind.
     pub(crate) fn counts_traffic(&self) -> bool {
         self.network.traffic || self.limits_bandwidth()
+    }
+
+    /// Whether a rule asks for a check that `unchecked` leaves out.
+    pub(crate) fn leaves_out(&self, rule: &Rule) -> bool {
+        rule.is_of_safety() && self.unchecked.iter().any(|it| rule.name() == Some(it.check.as_str()))
     }
 
     /// Whether nodes join or leave.
@@ -182,9 +196,31 @@ settings! {
         /// The maximum number of events and faults in a run. A run with more ends, and violates
         /// `bounded-run`.
         pub events_max: u64 = 1_000_000_000, in 1..=u64::MAX >> 1;
+        /// A condition of the protocol, such as `all-done`. The run ends, or begins to heal, as soon as it holds and all commands are
+        /// sent and answered. A run that reaches `duration` first gives a warning.
+        pub end_when: Option<Spanned<String>> = None;
+        /// The real time for which one step in Rust or Python may compute or be blocked. A longer one violates `no-hang`. Default: 10 s,
+        /// and 8 s for a call of Python code.
+        pub step_limit: Option<Duration> = None, in STEP_LIMIT_MIN..=STEP_LIMIT_MAX;
+        /// With `tasks` or `documents`: lets all nodes behave as in an earlier version for a while, as deployed ones do during a rolling upgrade.
+        pub upgrade: Option<Spanned<Upgrade>> = None;
     }
     verify = RunSpec::consistent;
 }
+
+settings! {
+    /// The end of a rolling upgrade.
+    pub struct Upgrade {
+        /// The earlier version of the protocol.
+        pub from: u16, in 1..=65_535;
+        /// The time at which the last member has the present one.
+        pub at: Duration;
+    }
+}
+
+/// The watchdog looks four times a second, so it cannot keep a shorter limit.
+const STEP_LIMIT_MIN: Duration = Duration::from_secs(1);
+const STEP_LIMIT_MAX: Duration = Duration::from_secs(86_400);
 /// Keyed ties leave 56 bits for the time, which last for 2.28 years.
 const DURATION_MAX: Duration = Duration::from_secs(2 * 365 * 86_400);
 

@@ -55,6 +55,9 @@ settings! {
         pub hints: Option<Duration> = None;
         /// Links that differ from the others.
         pub link: Vec<Exception> = Vec::new(), in 0..=10_000;
+        /// Whether a lost message is sent again, as over TCP. It then arrives a round trip plus 200 ms later, or sooner on a busy
+        /// lane, and holds back the later messages of its lane. Each further loss of it doubles that wait.
+        pub retransmit: bool = false;
     }
 }
 

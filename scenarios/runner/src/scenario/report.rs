@@ -7,7 +7,7 @@ use seedbed_contract::choice;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Node, Problems, Setting, Shape, Spanned, Value};
 use seedbed_reports as reports;
-use seedbed_reports::__private::{METRIC_SEPARATOR, split_metrics};
+use seedbed_reports::chart::METRIC_SEPARATOR;
 
 use super::reference::{ReferenceSpec, Several};
 
@@ -68,7 +68,7 @@ settings! {
         pub x: Option<Spanned<String>> = None;
         /// The metric, one of its figures (`unavailable_ms.p95`), or a formula for each run (`answered / commands`). A list shows
         /// several of one unit.
-        pub y: Option<Spanned<String>> = None;
+        pub y: Several<Spanned<String>> = Several::default();
         /// What a point or bar shows of all values at its place (line, bars).
         pub statistic: Statistic = Statistic::Mean;
         /// The axis of the sweep whose values become series, or panels of a timeline.
@@ -182,41 +182,9 @@ settings! {
 /// The maximum number of metrics in one chart.
 const METRICS_MAX: usize = 8;
 
-/// Turns each list in `y` into one text, because the frozen [`ChartSpec`] has no room for a list.
-pub(super) fn join_metrics(charts: &mut Node, problems: &mut Problems) {
-    match &mut charts.value {
-        Value::List(charts) => charts.iter_mut().for_each(|chart| join_metrics(chart, problems)),
-        Value::Table(chart) => {
-            if let Some(y) = chart.find_mut("y").filter(|y| matches!(y.value, Value::List(_))) {
-                let metrics = Vec::<String>::read(y, problems).unwrap_or_default();
-                y.value = Value::Text(metrics.join(METRIC_SEPARATOR));
-            }
-        }
-        _ => {}
-    }
-}
-
-/// Adds that list to the shape of charts.
-pub(super) fn allow_several_metrics(shape: &mut Shape) {
-    match shape {
-        Shape::List { of, .. } => allow_several_metrics(of),
-        Shape::Either(shapes) => shapes.iter_mut().for_each(allow_several_metrics),
-        Shape::Table(chart) => {
-            let y = chart.find_mut("y").expect("a key of charts");
-            y.shape = Shape::Either(vec![String::shape(), Vec::<String>::shape()]);
-        }
-        _ => {}
-    }
-}
-
 impl ChartSpec {
-    /// The metrics and formulas of `y`.
-    pub(crate) fn metrics(&self) -> Vec<&str> {
-        self.y.as_ref().map_or_else(Vec::new, |y| split_metrics(y))
-    }
-
     fn consistent(&self) -> Result<(), (&'static str, String)> {
-        match self.metrics().len() {
+        match self.y.0.len() {
             2.. if self.x.as_ref().is_some_and(|x| x.as_str() == "t_s") => {
                 return Err(("y", "cannot be a list in a chart over time".into()));
             }
@@ -227,8 +195,8 @@ impl ChartSpec {
             return Err(("name", "is also a file name: use only letters, digits, `-` and `_`".into()));
         }
         // Several metrics can stand side by side without a sweep.
-        let needs_x = self.kind == Kind::Line
-            || matches!(self.kind, Kind::Bars | Kind::Box) && self.metrics().len() < 2;
+        let needs_x =
+            self.kind == Kind::Line || matches!(self.kind, Kind::Bars | Kind::Box) && self.y.0.len() < 2;
         if self.statistic != Statistic::Mean && !matches!(self.kind, Kind::Line | Kind::Bars) {
             return Err(("statistic", "needs a chart of the kind `line` or `bars`".into()));
         }
@@ -244,7 +212,7 @@ impl ChartSpec {
             return Err(("to", "must be later than `from`".into()));
         }
         self.has_what_its_keys_need()?;
-        match (self.kind, &self.x, &self.y) {
+        match (self.kind, &self.x, self.y.0.first()) {
             (Kind::Scatter, None, _) => {
                 Err(("kind", "needs `x`: a metric, a formula or an axis of the sweep".into()))
             }
@@ -297,12 +265,12 @@ impl ChartSpec {
     /// Whether simulated time is along x of a line, or of a scatter chart of requests.
     pub(crate) fn is_over_time(&self) -> bool {
         let has_time = self.x.as_ref().is_some_and(|x| x.as_str() == "t_s");
-        has_time && (self.kind == Kind::Line || reports::__private::shows_requests(&self.chart()))
+        has_time && (self.kind == Kind::Line || reports::requests::shows_requests(&self.chart()))
     }
 
     /// Whether it shows the runs of a point with these labels.
     #[must_use]
-    pub fn selects(&self, labels: &[(String, String)]) -> bool {
+    pub(crate) fn selects(&self, labels: &[(String, String)]) -> bool {
         let is_there = |(axis, wanted): (&String, &Spanned<String>)| {
             labels.iter().any(|(name, label)| name == axis && *label == wanted.value)
         };
@@ -332,7 +300,7 @@ impl ChartSpec {
             },
             title: self.title.clone(),
             x: text(&self.x),
-            y: text(&self.y),
+            y: self.y.0.iter().map(|metric| metric.as_str()).collect::<Vec<_>>().join(METRIC_SEPARATOR),
             group: text(&self.group),
             log_x: self.log_x,
             log_y: self.log_y,

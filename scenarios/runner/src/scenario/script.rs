@@ -116,18 +116,19 @@ settings! {
     /// What `seedbed hunt` may vary.
     pub struct HuntSpec {
         /// The fault kinds that it adds to those of the file.
-        pub faults: Vec<AddedFault> = vec![FaultKind::Claimed];
+        pub faults: Vec<FaultKind> = vec![FaultKind::Claimed];
         /// Whether it varies length, size, latencies, and the durations among the parameters that the file does not set.
         pub params: bool = true;
         /// The maximum number of Byzantine nodes of a run, including those of the file's faults.
         pub liars: u32 = 0, in 0..=64;
         /// What the Byzantine nodes that it adds may do.
         pub behaviours: Vec<Behaviour> = Behaviour::ALL.into(), in 1..=100;
+        /// Names the fault model crash-stop: at most this many nodes crash, and none restarts.
+        pub crash_stop: Option<u32> = None, in 0..=super::NODES_MAX;
+        /// With the protocol `servers`: at most this many different servers crash in a run. They restart, and may crash again.
+        pub crash_at_most: Option<u32> = None, in 0..=super::NODES_MAX;
     }
 }
-
-/// A fault kind that `seedbed hunt` can add to a run.
-pub use seedbed_contract::FaultKind as AddedFault;
 
 /// A value of JSON.
 #[derive(Clone, Debug, PartialEq)]

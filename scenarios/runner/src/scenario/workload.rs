@@ -8,6 +8,8 @@ use seedbed_sim::distribution::DistributionSpec;
 use seedbed_sim::fault::Selector;
 use seedbed_sim::table::Columns;
 
+use super::Several;
+
 settings! {
     /// The clients: which commands they send, how often, and to which nodes.
     pub struct Workload {
@@ -15,8 +17,8 @@ settings! {
         pub name: Option<Spanned<String>> = None, in 1..=100;
         /// The times at which clients send commands.
         pub arrivals: Arrivals, flat;
-        /// The node that each command goes to. Without this key, only nodes that can serve the command are drawn.
-        pub to: Spanned<Selector> = Selector::Random(1).into();
+        /// The node that each command goes to. Default: a random one of those that can serve the command.
+        pub to: Option<Spanned<Selector>> = None;
         /// How long a command or reply takes between client and node.
         pub access: Option<Spanned<DistributionSpec>> = None;
         /// The probability that a command or reply is lost between client and node.
@@ -39,19 +41,11 @@ settings! {
         pub count: u64 = u64::MAX >> 1, in 1..=u64::MAX >> 1;
         /// The commands that the clients send. `seedbed list NAME` shows the protocol's keys.
         pub command: Option<Node> = None;
-    }
-    verify = Workload::consistent;
-}
-
-settings! {
-    /// The clients: which commands they send, how often, and to which nodes.
-    struct WorkloadKeys {
-        /// The keys of the frozen type.
-        workload: Workload, flat;
         /// With `attempts`: whether a client may repeat a write whose outcome is unknown, if the protocol allows that. If not, it sends
         /// no idempotency key, and tries again only after a definite failure.
-        repeat_writes: bool = true;
+        pub repeat_writes: bool = true;
     }
+    verify = Workload::consistent;
 }
 
 /// The maximum number of workloads of a scenario.
@@ -61,14 +55,7 @@ const WORKLOADS_MAX: usize = 16;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Workloads {
     pub(crate) groups: Vec<Workload>,
-    /// For each, whether the scenario writes `to`. The frozen [`Workload`] cannot tell its default from `to = "random(1)"`.
-    pub(crate) names_target: Vec<bool>,
-    /// For each, its key `repeat_writes`.
-    pub(crate) repeats_writes: Vec<bool>,
 }
-
-const TARGET_KEY: &str = "to";
-const REPEAT_KEY: &str = "repeat_writes";
 
 impl std::ops::Deref for Workloads {
     type Target = [Workload];
@@ -79,48 +66,29 @@ impl std::ops::Deref for Workloads {
 
 impl Setting for Workloads {
     fn shape() -> Shape {
-        Shape::Either(vec![WorkloadKeys::shape(), Vec::<WorkloadKeys>::shape()])
+        Several::<Workload>::shape()
     }
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
-        let (all, keys) = match &node.value {
-            Value::List(all) if all.len() > WORKLOADS_MAX => {
-                let problem = Problem::new(node.span, format!("there are {} workloads", all.len()));
-                problems.push(problem.expected(format!("at most {WORKLOADS_MAX}")));
-                return None;
-            }
-            Value::List(all) => (&all[..], Vec::read(node, problems)?),
-            _ => (std::slice::from_ref(node), vec![WorkloadKeys::read(node, problems)?]),
-        };
-        let names_target = |node: &Node| node.table().is_some_and(|table| table.find(TARGET_KEY).is_some());
-        Some(Self {
-            names_target: all.iter().map(names_target).collect(),
-            repeats_writes: keys.iter().map(|keys| keys.repeat_writes).collect(),
-            groups: keys.into_iter().map(|keys| keys.workload).collect(),
-        })
+        if let Value::List(all) = &node.value
+            && all.len() > WORKLOADS_MAX
+        {
+            let problem = Problem::new(node.span, format!("there are {} workloads", all.len()));
+            problems.push(problem.expected(format!("at most {WORKLOADS_MAX}")));
+            return None;
+        }
+        Several::read(node, problems).map(|Several(groups)| Self { groups })
     }
     fn write(&self) -> Option<Value> {
-        let mut written = self.groups.iter().enumerate().filter_map(|(position, workload)| {
-            let repeat_writes = self.repeats_writes[position];
-            let mut value = WorkloadKeys { workload: workload.clone(), repeat_writes }.write()?;
-            if let Value::Table(table) = &mut value {
-                if !self.names_target[position] {
-                    table.remove(TARGET_KEY);
-                }
-                if repeat_writes {
-                    table.remove(REPEAT_KEY);
-                }
-            }
-            Some(value)
-        });
-        if self.len() > 1 {
-            Some(Value::List(written.map(Node::unwritten).collect()))
-        } else {
-            written.next()
-        }
+        if self.len() > 1 { self.groups.write() } else { self.first()?.write() }
     }
 }
 
 impl Workload {
+    /// The selector of `to`, or the one that a protocol may narrow down to its serving nodes.
+    pub(crate) fn target(&self) -> Spanned<Selector> {
+        self.to.clone().unwrap_or_else(|| Selector::Random(1).into())
+    }
+
     fn consistent(&self) -> Result<(), (&'static str, String)> {
         match self.stop {
             Some(stop) if stop <= self.start => {
@@ -135,7 +103,7 @@ impl Workload {
 
     /// The maximum number of nodes that `to` can select in any cluster.
     fn most_targets(&self) -> u32 {
-        match self.to.value {
+        match self.target().value {
             Selector::Index(_) | Selector::Any => 1,
             Selector::Random(count) | Selector::RandomOf(count, _) => count.max(1),
             _ => u32::MAX,
@@ -171,23 +139,5 @@ variants! {
             /// How long a client thinks.
             think: Spanned<DistributionSpec> = DistributionSpec::constant(Duration::from_secs(1)).into();
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use seedbed_contract::settings::StoredValue;
-
-    use crate::format::Document;
-    use crate::scenario::Scenario;
-
-    /// Workers and saved findings get a scenario in its written form.
-    #[test]
-    fn a_written_workload_names_its_target_only_if_the_file_did() {
-        let text = "protocol = 'a'\n\
-                    workload = [{ kind = 'closed', clients = 1 }, { kind = 'closed', clients = 1, to = 'random(1)' }]";
-        let scenario: Scenario = Document::parse("a.toml", text).and_then(|file| file.read()).unwrap();
-        let again: Scenario = StoredValue::of(&scenario).read().unwrap();
-        assert_eq!(again.workload.names_target, [false, true]);
     }
 }

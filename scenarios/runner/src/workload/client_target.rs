@@ -27,12 +27,12 @@ pub trait ClientTarget<P: Subject>: Scene {
 
 impl<P: Subject> ClientTarget<P> for World<P> {
     fn set_preloading(&mut self, is_preloading: bool) {
-        seedbed_sim::__private::set_preloading(self, is_preloading);
+        self.set_preloading(is_preloading);
     }
 
     fn way(&self, draw: u64, ends: [NodeId; 2]) -> Option<Duration> {
         let roll = self.keys().roll(Purpose::Network);
-        seedbed_sim::__private::client_way(self.network(), roll, draw, ends, self.now())
+        self.network().client_delay(roll, draw, ends, self.now())
     }
 
     fn now(&self) -> Time {

@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use seedbed_contract::__private::Sender;
+use seedbed_contract::run_event::Sender;
 use seedbed_contract::{
     Answer, CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Purpose, Request, RequestOutcome,
     Subject, Time, Turn,
@@ -23,8 +23,8 @@ use super::recorder::Recorder;
 use super::sessions::Sessions;
 use crate::common::remarks::warn_of_results;
 use crate::plan::client_plan::{ArrivalPlan, ClientPlan};
+use crate::plan::latencies::LatencyPart;
 use crate::plan::metrics::COMMANDS_BY_WORKLOAD;
-use crate::scenario::additions::LatencyPart;
 
 /// All clients of a run: a value, like the world. Those of one `[workload]` are a group.
 #[derive(Clone, Debug)]

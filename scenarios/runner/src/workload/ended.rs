@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use seedbed_contract::variant;
 use seedbed_contract::{Answer, Request, RequestOutcome, Subject, Time};
-use seedbed_sim::__private::variant_name;
 
 use super::clients::Clients;
 
@@ -26,7 +26,7 @@ impl Ended {
             RequestOutcome::Failed => self.reason.or(Some("the client gave up".into())),
             RequestOutcome::NodeDown => Some("the node was down".into()),
             RequestOutcome::NoTarget => Some("no node was there to take it".into()),
-            RequestOutcome::TimedOut => Some(seedbed_reports::__private::TIMED_OUT.into()),
+            RequestOutcome::TimedOut => Some(seedbed_reports::failures::TIMED_OUT.into()),
             _ => None,
         };
         self
@@ -34,7 +34,7 @@ impl Ended {
 }
 
 pub(super) fn command_kind<P: Subject>(command: &P::Command) -> &'static str {
-    P::command_kind(command).or_else(|| variant_name(command)).unwrap_or("command")
+    P::command_kind(command).or_else(|| variant::name_of(command)).unwrap_or("command")
 }
 
 /// A reply reaches the client of this request.
@@ -61,7 +61,7 @@ pub(super) fn note_miss(clients: &mut Clients, request: u64, miss: Option<&'stat
 
 /// `None` if the reply is a success.
 fn failure_reason<P: Subject>(reply: &P::Reply) -> Option<Cow<'static, str>> {
-    let by_default = || variant_name(reply).unwrap_or("refused").into();
+    let by_default = || variant::name_of(reply).unwrap_or("refused").into();
     (P::answer(reply) == Answer::Failed).then(|| P::failure_reason(reply).map_or_else(by_default, Cow::Owned))
 }
 

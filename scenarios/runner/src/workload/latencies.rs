@@ -4,8 +4,8 @@ use seedbed_contract::Findings;
 use seedbed_contract::ordered::OrderedSet;
 
 use crate::common::remarks::warn_of_results;
+use crate::plan::latencies::{LatencyPart, Requests};
 use crate::plan::network_metrics::{kept, snake_case};
-use crate::scenario::additions::{LatencyPart, Requests};
 
 /// The latencies of one workload.
 #[derive(Clone, Debug, Default)]

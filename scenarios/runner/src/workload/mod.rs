@@ -1,24 +1,24 @@
 //! The clients of a run, and the histories of their operations.
 //!
 //! Later modules do not know which workload a scenario has. They ask `plan::WorkloadSpec` for its checks, metrics and faults, and
-//! to shrink it. [`WorkloadPlan`] is its checked form, and [`Workload`] has the hooks of a run.
+//! to shrink it. `WorkloadPlan` is its checked form, and `Workload` has the hooks of a run.
 
 pub(crate) mod agenda;
-pub(crate) mod client_target;
-pub(crate) mod clients;
+pub mod client_target;
+pub mod clients;
 pub(crate) mod ended;
 pub(crate) mod generators;
 mod latencies;
-pub(crate) mod later_commands;
-pub(crate) mod maelstrom;
+pub mod later_commands;
+pub mod maelstrom;
 pub(crate) mod persistent;
 mod preload;
 pub(crate) mod recorder;
 pub(crate) mod repeats;
 pub(crate) mod sessions;
 
-use seedbed_contract::__private::Retries;
 use seedbed_contract::ready::Judge;
+use seedbed_contract::retries::Retries;
 use seedbed_contract::settings::{Problem, Span};
 use seedbed_contract::{Answer, CommandId, Findings, Keys, NodeId, Observation, Subject, Time, View};
 use seedbed_sim::fault::Action;

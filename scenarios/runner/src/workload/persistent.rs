@@ -1,8 +1,8 @@
 //! The client that the keys `attempts` and `quorum` of a workload describe.
 
-use seedbed_contract::__private::Retries;
 use seedbed_contract::history::{Action, Outcome};
 use seedbed_contract::ready::fingerprint;
+use seedbed_contract::retries::Retries;
 use seedbed_contract::{Answer, Client, ClientContext, ClientInput, NodeId, Subject};
 
 use crate::plan::client_plan::Persistence;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use seedbed_contract::__private::Preloading;
+use seedbed_contract::workload_keys::Preloading;
 use seedbed_contract::{Answer, CommandId, Dice, Duration, Life, Purpose, Subject, Time};
 use seedbed_sim::fault::{Selector, identities};
 

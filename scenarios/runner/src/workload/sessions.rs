@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_contract::__private::Retries;
 use seedbed_contract::history::Outcome;
 use seedbed_contract::ready::Claim;
+use seedbed_contract::retries::Retries;
 use seedbed_contract::{
     Answer, Client, ClientContext, ClientEffect, ClientInput, CommandId, Duration, Keys, NodeId,
     RequestOutcome, Subject, Time, Turn,

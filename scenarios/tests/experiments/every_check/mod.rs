@@ -5,16 +5,22 @@ mod trace;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use seedbed_core::contract::*;
-use seedbed_core::election::bully::Bully;
-use seedbed_core::election::raft::Raft;
-use seedbed_core::election::ring::Ring;
-use seedbed_core::replication::{self as log, EmbedsLog};
-use seedbed_core::scheduler::cluster::{self, Cluster};
-use seedbed_core::scheduler::hub::CopyId;
-use seedbed_core::sync::replica::Replica;
-use seedbed_core::{access, cache, chunks, kv, objects, services, swim};
-use seedbed_scenarios::run::Registry;
+use seedbed_contract::*;
+use seedbed_core_cache as cache;
+use seedbed_core_documents::replica::Replica;
+use seedbed_core_elections::bully::Bully;
+use seedbed_core_elections::raft::Raft;
+use seedbed_core_elections::ring::Ring;
+use seedbed_core_elections::swim;
+use seedbed_core_files as objects;
+use seedbed_core_functions as services;
+use seedbed_core_kv as kv;
+use seedbed_core_log as log;
+use seedbed_core_log::EmbedsLog;
+use seedbed_core_published::chunks;
+use seedbed_core_tasks::cluster::{self, Cluster};
+use seedbed_core_tasks::hub::CopyId;
+use seedbed_core_users as access;
 
 use self::trace::{Commands, Event, Moment, SCRIPT, Script, Trace, Violated};
 use crate::probes::findings;
@@ -24,7 +30,7 @@ const WRONG_DIGEST: BlobId = BlobId([0; 32]);
 #[test]
 fn every_safety_check_can_be_violated() {
     let mut never_violated = Vec::new();
-    for (protocol, entry) in Registry::ours().entries() {
+    for (protocol, entry) in seedbed_full::protocols::built_in().entries() {
         let violated: Violated = violations(protocol).into_iter().flatten().collect();
         let others = entry.checks().into_iter().filter(|check| !violated.contains(check.name));
         never_violated.extend(others.map(|check| format!("{protocol}: {}", check.name)));

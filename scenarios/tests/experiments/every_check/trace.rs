@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use seedbed_core::contract::settings::Setting;
-use seedbed_core::contract::*;
-use seedbed_scenarios::format::Document;
+use seedbed_contract::settings::Setting;
+use seedbed_contract::*;
+use seedbed_runner::format::Document;
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::Action;
 use seedbed_sim::network::{Link, Network};
@@ -114,7 +114,8 @@ impl<P: Subject> Trace<P> {
     pub(super) fn with_commands(script: Script, commands: Commands<P>) -> Self {
         let config = Arc::new(P::config(&settings(script.params), script.nodes).expect("valid parameters"));
         let mut load = settings(script.load);
-        P::supply(&mut load, &mut |name| Err(format!("no file {name}"))).expect("a load without files");
+        P::supply_shared(&mut load, &|name: &str| Err(format!("no file {name}")))
+            .expect("a load without files");
         P::fit(&mut load, &config);
         let latency = Distribution::uniform(Duration::from_millis(1), Duration::from_millis(5)).unwrap();
         let network = Network::uniform(Link::new(latency));

@@ -4,10 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use seedbed_core::contract::settings::{Node, Setting, Shape, Table};
-use seedbed_scenarios::format::Document;
-use seedbed_scenarios::run::{Experiment, Registry, Request, Seeds, Source, run_all};
-use seedbed_scenarios::scenario::Scenario;
+use seedbed_contract::settings::{Node, Setting, Shape, Table};
+use seedbed_runner::batch::run_all;
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request, Seeds};
+use seedbed_runner::format::Document;
+use seedbed_runner::registry::Registry;
+use seedbed_runner::scenario::Scenario;
 
 use super::{ELECTIONS, SCHEDULING, STORAGE, SYNC, figures};
 
@@ -41,8 +44,7 @@ fn add_keys(path: &str, shape: &Shape, keys: &mut BTreeSet<String>) {
 #[test]
 fn each_key_of_the_schema_has_an_entry() {
     let Shape::Table(root) = Scenario::shape() else { panic!("a scenario is a table") };
-    // `NetworkSpec` is frozen, so its shape lacks the later key.
-    let mut keys = BTreeSet::from(["network.retransmit".into()]);
+    let mut keys = BTreeSet::new();
     for section in root.plain.iter().filter(|field| SECTIONS.contains(&field.name.as_str())) {
         add_keys(&section.name, &section.shape, &mut keys);
     }
@@ -116,7 +118,7 @@ impl Core {
 }
 
 fn assert_that_each_key_counts(scenario: &'static str) {
-    let mut core = Core { scenario, registry: Registry::ours(), known: BTreeMap::new() };
+    let mut core = Core { scenario, registry: seedbed_full::protocols::built_in(), known: BTreeMap::new() };
     let mut silent = Vec::new();
     for entry in entries().root().table().unwrap().entries() {
         if let Err(fault) = core.try_key(&entry.key, entry.node.table().unwrap()) {
@@ -151,7 +153,7 @@ fn assert_that_each_parameter_counts(protocol: &str, scenario: &'static str) {
     let text = std::fs::read_to_string(path().with_file_name("parameters.toml")).unwrap();
     let document = Document::parse("parameters", &text).unwrap();
     let entries = document.root().table().unwrap().find(protocol).and_then(Node::table).unwrap().entries();
-    let mut core = Core { scenario, registry: Registry::ours(), known: BTreeMap::new() };
+    let mut core = Core { scenario, registry: seedbed_full::protocols::built_in(), known: BTreeMap::new() };
 
     let mut keys = BTreeSet::new();
     let (_, registered) = core.registry.entries().find(|(name, _)| *name == protocol).unwrap();

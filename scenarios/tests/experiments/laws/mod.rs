@@ -19,7 +19,7 @@ mod storage;
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 
-use seedbed_core::contract::{Dice, Findings, Keys, Life, NodeId};
+use seedbed_contract::{Dice, Findings, Keys, Life, NodeId};
 
 const DRAWS: u64 = 10;
 

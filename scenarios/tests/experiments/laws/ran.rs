@@ -3,13 +3,17 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use seedbed_runner::__private::{RawFolder, replay_with_tables};
-use seedbed_scenarios::format::Document;
-use seedbed_scenarios::run::{Experiment, Registry, Replay, Request, RunOutcome, Source};
+use seedbed_runner::batch::supervise::{Replay, replay};
+use seedbed_runner::common::raw_folder::RawFolder;
+use seedbed_runner::common::run_outcome::RunOutcome;
+use seedbed_runner::experiment::source::Source;
+use seedbed_runner::experiment::{Experiment, Request};
+use seedbed_runner::format::Document;
+use seedbed_runner::registry::Registry;
 
 use super::drawn::{Drawn, scratch};
 
-thread_local!(static REGISTRY: Registry = Registry::ours());
+thread_local!(static REGISTRY: Registry = seedbed_full::protocols::built_in());
 
 /// The run with the seed 0.
 pub(super) struct Ran {
@@ -36,7 +40,7 @@ impl Ran {
         }
         let folder = RawFolder::create(&path, names.iter().map(|name| (*name).into()).collect()).unwrap();
         let point = &experiment(scenario).points[0];
-        let (outcome, _) = replay_with_tables(point, 0, Replay::default(), Some(folder.clone()), None);
+        let (outcome, _) = replay(point, 0, Replay { raw: Some(folder.clone()), ..Replay::default() });
         folder.finish(0, &outcome).unwrap();
         let tables = names.into_iter().map(|name| (name, rows(&path.join(name).with_extension("csv"))));
         Self { tables: tables.collect(), ..Self::new(outcome) }

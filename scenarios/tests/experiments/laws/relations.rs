@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use seedbed_scenarios::run::{Options, run_all};
+use seedbed_runner::batch::run_all;
+use seedbed_runner::execution::prepared_run::Options;
 
 use super::drawn::{Drawn, TICKS};
 use super::ran::{Ran, experiment, is_close};
@@ -21,7 +22,7 @@ pub(super) enum Verdict {
 pub(super) type Judged = Result<Verdict, String>;
 type Relation = fn(&Drawn, &Ran, &mut Draw<'_>) -> Judged;
 
-const RELATIONS: [(&str, Relation); 9] = [
+const RELATIONS: [(&str, Relation); 10] = [
     ("safety", safety),
     ("ranges", ranges),
     ("conservation", conservation),
@@ -31,6 +32,7 @@ const RELATIONS: [(&str, Relation); 9] = [
     ("replayed", replayed),
     ("respelt", respelt::of_a_fault),
     ("traded", respelt::of_a_general_key),
+    ("kinds", kinds),
 ];
 
 #[test]
@@ -56,6 +58,21 @@ fn drawn_scenarios_keep_the_relations() {
     println!("of {scenarios} scenarios, these have kept each relation: {applied:?}");
     assert_eq!(broken, [""; 0]);
     assert!(scenarios < SCENARIOS || applied.values().all(|count| *count > 0), "{applied:?}");
+}
+
+/// Each message has one kind, so the kinds add up to the total.
+fn kinds(scenario: &Drawn, _: &Ran, _: &mut Draw<'_>) -> Judged {
+    let ran = Ran::of(&scenario.with("network.traffic = true"));
+    for (of_kind, of_all) in
+        [("traffic_bytes_", "traffic_bytes"), ("traffic_messages_", "node_messages_out.sum")]
+    {
+        let sum: f64 =
+            ran.figures.iter().filter(|(name, _)| name.starts_with(of_kind)).map(|(_, value)| value).sum();
+        if sum != ran.figure(of_all) {
+            return Err(format!("{of_kind}* add up to {sum}, but {of_all} is {}", ran.figure(of_all)));
+        }
+    }
+    Ok(if ran.figure("traffic_bytes") > 0.0 { Verdict::Holds } else { Verdict::DoesNotApply })
 }
 
 /// Removes features for as long as the relation stays broken, and describes what is left.

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use seedbed_core::contract::settings::{Setting, Shape};
-use seedbed_scenarios::scenario::Scenario;
+use seedbed_contract::settings::{Setting, Shape};
+use seedbed_runner::scenario::Scenario;
 use serde::Deserialize;
 
 use super::drawn::Drawn;
@@ -143,10 +143,7 @@ fn each_key_and_kind_has_a_pair_or_a_reason() {
         }
     }
     let Shape::Table(root) = Scenario::shape() else { panic!("a scenario is a table") };
-    // `RunSpec` and `NetworkSpec` are frozen, so their shapes lack the later keys.
-    let mut keys = BTreeSet::from(
-        ["run.end_when", "run.step_limit", "run.upgrade", "network.retransmit"].map(String::from),
-    );
+    let mut keys = BTreeSet::new();
     for section in root.plain.iter().filter(|field| SECTIONS.contains(&field.name.as_str())) {
         add_keys(&section.name, &section.shape, &mut keys);
     }

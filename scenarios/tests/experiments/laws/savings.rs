@@ -1,7 +1,8 @@
 //! A plain run may drop the records of its disks, and pack entries and tasks. A run with an event log keeps everything. Both must
 //! have the same outcome.
 
-use seedbed_scenarios::run::{EventLog, Options};
+use seedbed_runner::common::event_log::EventLog;
+use seedbed_runner::execution::prepared_run::Options;
 
 use super::drawn::Drawn;
 use super::ran::experiment;

@@ -1,6 +1,6 @@
 //! The scheduler lives in the simulated world: its data cross the network, and no worker idles beside a task that it could run.
 
-use seedbed_core::contract::Findings;
+use seedbed_contract::Findings;
 
 use super::{Draw, for_each_draw};
 use crate::probes::findings;

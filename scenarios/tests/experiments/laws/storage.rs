@@ -1,7 +1,7 @@
 //! Copies serve reads, repair moves what was lost, and idle nodes cost the same in a cluster of any size.
 
-use seedbed_core::contract::Findings;
-use seedbed_scenarios::run::run_all;
+use seedbed_contract::Findings;
+use seedbed_runner::batch::run_all;
 
 use super::{figures, for_each_draw};
 use crate::probes::{experiment, findings};

@@ -12,7 +12,7 @@ use axum::response::{IntoResponse, Response};
 use hyper::body::Incoming;
 use seedbed_contract::{Dice, Keys, Life, NodeId};
 use seedbed_core_cache::{Cache, Parameters, Status};
-use seedbed_runtime::http::{ApiState, Problem, rest};
+use seedbed_transport::http::{ApiState, Problem, rest};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
 

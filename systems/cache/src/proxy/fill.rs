@@ -11,7 +11,7 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 use tokio::time::{Instant, timeout_at};
 
 use super::edge::Edge;

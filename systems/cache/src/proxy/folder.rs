@@ -7,8 +7,8 @@ use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use seedbed_core_cache::decoded;
 use seedbed_core_files::Files;
-use seedbed_runtime::http::{ApiState, Problem};
 use seedbed_system_files::rest::read;
+use seedbed_transport::http::{ApiState, Problem};
 
 use super::fields::set;
 

@@ -16,9 +16,9 @@ use hyper_util::rt::{TokioExecutor, TokioTimer};
 use rustls::{ClientConfig, RootCertStore};
 use seedbed_core_cache::{Parameters, decoded};
 use seedbed_core_files::Files;
-use seedbed_runtime::__private::{is_too_slow, paced};
-use seedbed_runtime::http::{ApiState, Problem, Token, USER_SECRET};
 use seedbed_system_files::rest::SHARE_SECRET;
+use seedbed_transport::http::pace::{is_too_slow, paced};
+use seedbed_transport::http::{ApiState, Problem, Token, USER_SECRET};
 use tokio::sync::watch;
 use tokio::time::timeout;
 

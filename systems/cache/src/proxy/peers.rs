@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use seedbed_contract::{Blob, NodeId};
 use seedbed_core_cache::{self as cache, Command, Reply, Status, Ticket};
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 use serde::{Deserialize, Serialize};
 
 use super::edge::Edge;
@@ -66,7 +66,7 @@ fn headers(fields: Fields) -> HeaderMap {
 }
 
 fn encoded(value: &impl Serialize) -> Blob {
-    Blob::from_bytes(postcard::to_allocvec(value).unwrap_or_default().into())
+    Blob::from_bytes(postcard::to_vec(value).unwrap_or_default().into())
 }
 
 impl Edge {

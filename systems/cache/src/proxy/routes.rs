@@ -7,9 +7,9 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use seedbed_core_cache::{Cache, Command, PATTERN_MAX, Purge, Reply};
 use seedbed_core_log::{self as replication, GroupStatus, Outcome};
-use seedbed_runtime::http::rest::{self, NO_REPLY, NODE_DOWN, schema};
-use seedbed_runtime::http::{ApiState, Body, Operation, Problem, Resources, Route};
 use seedbed_system_log::voters::{self, Replicated};
+use seedbed_transport::http::rest::{self, NO_REPLY, NODE_DOWN, schema};
+use seedbed_transport::http::{ApiState, Body, Operation, Problem, Resources, Route};
 use serde_json::{Value, json};
 
 const ROUTES: &[Route<ApiState<Cache>>] = &[

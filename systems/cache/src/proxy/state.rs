@@ -16,7 +16,7 @@ use axum::http::{HeaderMap, Method};
 use seedbed_contract::policy::Failure;
 use seedbed_contract::{NodeId, Time};
 use seedbed_core_cache::{self as cache, Status, Store};
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 

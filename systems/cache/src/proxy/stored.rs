@@ -9,8 +9,8 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use seedbed_core_cache::{Cached, Parameters};
-use seedbed_runtime::http::conditions::{Conditions, Reading, Validators};
-use seedbed_runtime::http::rest;
+use seedbed_transport::http::conditions::{Conditions, Reading, Validators};
+use seedbed_transport::http::rest;
 
 use super::fields::{list, set, text};
 use super::policy::Policy;
@@ -26,7 +26,7 @@ const OF_THE_BODY: [&str; 5] = ["content-length", "content-encoding", "content-r
 
 /// A clock that runs on while the machine sleeps.
 pub(super) fn now() -> Duration {
-    Duration::from_nanos(seedbed_runtime::clock::since_boot())
+    Duration::from_nanos(seedbed_transport::clock::since_boot())
 }
 
 /// A response with all of its body.

@@ -6,9 +6,8 @@ use std::collections::HashMap;
 
 use bytes::Bytes;
 use seedbed_contract::{Blob, BlobId};
-use seedbed_core_files::__private::{PartFormat, relocated_parts_of};
 use seedbed_core_files::cipher::{self, OVERHEAD, Purpose};
-use seedbed_core_files::{Catalogue, File, Relocation};
+use seedbed_core_files::{Catalogue, File, PartFormat, Relocation};
 use seedbed_core_log::Snapshot;
 use seedbed_system_files::key_of_file;
 
@@ -76,7 +75,7 @@ impl FileCheck {
         self.awaited.reserve(self.listing.chunked.len());
         for (file, listed) in self.listing.chunked.iter().enumerate() {
             let mut offset = 0;
-            for (index, part) in relocated_parts_of(&self.relocation, listed.object) {
+            for (index, part) in self.relocation.parts_of(listed.object) {
                 if index == 0 {
                     // A segment begins.
                     offset = 0;

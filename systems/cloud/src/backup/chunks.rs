@@ -5,8 +5,7 @@ use std::io::{self, Write};
 
 use seedbed_contract::Blob;
 use seedbed_core_files::{Catalogue, Command, Files, Location, Reply};
-use seedbed_runtime::__private::ask_transfer;
-use seedbed_runtime::http::{ApiState, Problem};
+use seedbed_transport::http::{ApiState, Problem};
 use tokio::runtime::Handle;
 
 use super::Writer;
@@ -51,7 +50,7 @@ pub(super) fn write_chunks(
 
 async fn read_chunk(api: ApiState<Files>, chunk: Location) -> Result<Option<Blob>, Problem> {
     for _ in 0..ATTEMPTS {
-        if let Reply::Chunk(blob) = ask_transfer(&api, Command::Read(chunk.clone())).await? {
+        if let Reply::Chunk(blob) = api.ask_transfer(Command::Read(chunk.clone())).await? {
             return Ok(Some(blob));
         }
     }

@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 use futures_util::future::{join, join_all};
 use seedbed_contract::{Blob, NodeId};
 use seedbed_core_documents::replica::{Config, Record, Replica};
-use seedbed_runtime::store::log::Image;
+use seedbed_transport::store::log::Image;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::runtime::Handle;
@@ -54,8 +54,8 @@ impl OwnDocuments {
     }
 
     pub(super) fn write(self, service: &str, archive: &mut Archive) -> Result<()> {
-        let encoded: postcard::Result<_> =
-            self.records.into_iter().map(|record| postcard::to_allocvec(&record)).collect();
+        let encoded: Result<_, _> =
+            self.records.into_iter().map(|record| postcard::to_vec(&record)).collect();
         Ok(archive.documents(service, encoded?)?)
     }
 }

@@ -15,8 +15,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures_util::future::{join, join3, try_join_all};
 use seedbed_core_files::{self as files, Files};
-use seedbed_real::__private::Additions;
-use seedbed_runtime::http::{ApiState, AuditRecord, Caller, FromMember, Problem, rest};
+use seedbed_transport::http::{ApiState, AuditRecord, Caller, FromMember, Problem, rest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::runtime::Handle;
@@ -194,7 +193,7 @@ impl Plan {
 
     fn write(self, archive: &mut Archive, node: &CloudNode, runtime: &Handle) -> Result<()> {
         let plan = &node.site.plan;
-        archive.settings(&self.about, &plan.file, Additions::of_node(plan), &self.credentials)?;
+        archive.settings(&self.about, &plan.file, &self.credentials)?;
         if let Some(documents) = self.documents {
             documents.write(archive, node, runtime)?;
         }

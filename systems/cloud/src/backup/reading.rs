@@ -14,9 +14,9 @@ use seedbed_core_documents::replica;
 use seedbed_core_elections::raft::Position;
 use seedbed_core_files::{self as files, cipher};
 use seedbed_core_log::Record;
-use seedbed_runner::run::Registry;
-use seedbed_runtime::store::log::{Image, Options};
+use seedbed_runner::registry::Registry;
 use seedbed_system_log::hook::PageLoader;
+use seedbed_transport::store::log::{Image, Options};
 
 use super::archive::{self, Entry};
 use super::checking::{FileCheck, FileReport};

@@ -14,9 +14,9 @@ use seedbed_contract::{Blob, Protocol, Tag};
 use seedbed_core_files::Files;
 use seedbed_real::deploy::private_files::{create_secrets_folder, make_folder, replace};
 use seedbed_real::deploy::{NodePlan, ServiceTable, mark_store_restored};
-use seedbed_runtime::store::Store;
-use seedbed_runtime::store::log::{Log, Options};
-use seedbed_runtime::store::pack::{self, Pack};
+use seedbed_transport::store::Store;
+use seedbed_transport::store::log::{Log, Options};
+use seedbed_transport::store::pack::{self, Pack};
 
 use super::Part;
 use super::reading::Sink;

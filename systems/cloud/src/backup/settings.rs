@@ -4,11 +4,10 @@ use anyhow::{Context, Result, ensure};
 use seedbed_contract::settings::{Node, Table, Value};
 use seedbed_core_files as files;
 use seedbed_core_files::cipher::{self, Purpose};
-use seedbed_real::__private::{Additions, NodeKeys};
 use seedbed_real::commands::client::plain;
 use seedbed_real::deploy::{NodeFile, NodePlan, Service};
 use seedbed_runner::format::{Document, Report};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::About;
 use crate::commands::first_node::Shared;
@@ -22,7 +21,6 @@ const CHUNKER: &str = "chunker";
 pub(crate) struct Settings {
     /// The file of the node that has made the backup, with the cluster keys.
     file: NodeFile,
-    pub(crate) additions: Additions,
     /// All known cluster keys, the newest first. None if the cloud has no files.
     pub(crate) cluster_keys: Option<String>,
     /// The key of the certificate authority, sealed with the secret in the file.
@@ -68,14 +66,13 @@ impl ClusterKeys {
 impl Settings {
     pub(super) fn parse(text: &str, keys: &ClusterKeys) -> Result<Self> {
         let hide = |report: Report| without_source(&report);
-        let NodeKeys { mut file, additions } =
-            Document::parse(NODE_FILE, text).map_err(hide)?.read().map_err(hide)?;
+        let mut file: NodeFile = Document::parse(NODE_FILE, text).map_err(hide)?.read().map_err(hide)?;
         let mut cluster_keys = None;
         if let Some(service) = service_with(&mut file.service, files::NAME) {
             set_parameter(service, files::CLUSTER_KEY, Some(Value::Text(keys.all())));
             cluster_keys = Some(keys.all());
         }
-        Ok(Self { file, additions, cluster_keys, authority: None, token: None })
+        Ok(Self { file, cluster_keys, authority: None, token: None })
     }
 
     pub(crate) fn has_secret(&self) -> bool {
@@ -83,8 +80,9 @@ impl Settings {
     }
 
     pub(crate) fn shared(&self) -> Shared {
-        let NodeFile { cluster, service, limits, faults, .. } = self.file.clone();
-        Shared { name: cluster.value, services: service, limits, faults }
+        let NodeFile { cluster, service, limits, faults, private_reads, record_max, log_max, .. } =
+            self.file.clone();
+        Shared { name: cluster.value, services: service, limits, faults, private_reads, record_max, log_max }
     }
 
     /// Checks that a node would start. Stored files need no chunker, so it leaves out one that this program lacks, and returns a
@@ -161,7 +159,7 @@ pub(crate) fn without_source(report: &Report) -> anyhow::Error {
 
 /// The services of a backup with their default parameters, for a reader that cannot decrypt the real ones.
 pub(super) fn defaults(about: &About) -> Shared {
-    let mut shared = Shared { name: about.cluster.clone(), ..Shared::default() };
+    let mut shared = Shared::named(about.cluster.clone());
     for part in &about.services {
         shared
             .services

@@ -13,8 +13,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_core_elections::raft::Position;
 use seedbed_core_files::{self as files, Catalogue, Files, Reply};
 use seedbed_core_log::{EmbedsLog, Snapshot};
-use seedbed_runtime::__private::ask_transfer;
-use seedbed_runtime::http::{ApiState, HostedNode, Problem};
+use seedbed_transport::http::{ApiState, HostedNode, Problem};
 use serde::Deserialize;
 use tokio::runtime::Handle;
 
@@ -181,7 +180,7 @@ pub(super) async fn renew_hold(api: ApiState<Files>) {
 }
 
 async fn hold(api: &ApiState<Files>) -> Result<(), Problem> {
-    match ask_transfer(api, files::Entry::Hold(HOLD).into()).await? {
+    match api.ask_transfer(files::Entry::Hold(HOLD).into()).await? {
         Reply::Refused(error) => Err(seedbed_system_files::rest::problem(error)),
         _ => Ok(()),
     }

@@ -12,7 +12,7 @@ use bytes::{Buf, Bytes};
 use futures_util::StreamExt;
 use seedbed_contract::NodeId;
 use seedbed_core_elections::raft::Position;
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::time::timeout;

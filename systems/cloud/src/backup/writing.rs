@@ -7,11 +7,10 @@ use data_encoding::HEXLOWER;
 use ring::rand::{SecureRandom, SystemRandom};
 use seedbed_contract::{Blob, Tag};
 use seedbed_core_files as files;
-use seedbed_core_files::__private::Sealer;
+use seedbed_core_files::Sealer;
 use seedbed_core_files::cipher::{self, Purpose};
-use seedbed_real::__private::Additions;
 use seedbed_real::deploy::NodeFile;
-use seedbed_runtime::store::log::Image;
+use seedbed_transport::store::log::Image;
 
 use super::{
     About, CHUNKS, CLUSTER_KEY, MODULES, PAGES, SETTINGS, STORE, TOKEN, TokenOrigin, WARNING, WITH_CHUNKERS,
@@ -26,7 +25,6 @@ impl<W: Write> Writer<W> {
         &mut self,
         about: &About,
         file: &NodeFile,
-        additions: &Additions,
         credentials: &Credentials,
     ) -> io::Result<()> {
         let keys = parameter(file, files::NAME, files::CLUSTER_KEY).unwrap_or_default();
@@ -39,7 +37,7 @@ impl<W: Write> Writer<W> {
             self.add(CLUSTER_KEY, keys.as_bytes())?;
         }
         // They hold the secret from which all user keys follow.
-        self.add(SETTINGS, &seal(about, keys, additions.document(&settings))?)?;
+        self.add(SETTINGS, &seal(about, keys, settings.document())?)?;
         if let Some(authority) = &credentials.authority {
             self.add(AUTHORITY, authority.as_bytes())?;
         }

@@ -8,13 +8,13 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, Verdict, print, program};
 use seedbed_real::deploy::private_files::{make_folder, replace};
 use seedbed_real::deploy::{Address, NodeFile, NodePlan};
-use seedbed_runner::run::{Registry, quoted};
-use seedbed_runtime::http::Certificate;
-use seedbed_runtime::identity::{ADDRESS_MAX, AddressBook, Member};
+use seedbed_runner::common::shell::quoted;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::http::Certificate;
+use seedbed_transport::identity::{ADDRESS_MAX, AddressBook, Member};
 
 use super::machine::{FOLDER, recertify};
 use crate::files::NODE_FILE;
@@ -130,7 +130,7 @@ impl NewAddress {
         let is_signed = recertify(&mut plan)?;
         make_folder(&data)?;
         book.save()?;
-        let text = Additions::of_node(&plan).document(&plan.file);
+        let text = plan.file.document();
         replace(&path, format!("# Written by `seedbed cloud`.\n{text}").as_bytes())?;
 
         let api = &plan.file.api;

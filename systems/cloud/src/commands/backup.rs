@@ -10,7 +10,7 @@ use clap::Args;
 use seedbed_real::commands::client::{Endpoints, Method, plain};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use crate::backup::{self, Aborted, BACKUP, CannotWrite, Findings, Purpose};
 

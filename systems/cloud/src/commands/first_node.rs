@@ -1,24 +1,38 @@
 //! The file of the first node of a cloud.
 
 use anyhow::Result;
-use seedbed_contract::settings::Value;
+use seedbed_contract::settings::{Bytes, Value};
 use seedbed_core_files as files;
-use seedbed_real::deploy::{Address, Api, Limits, LogLevel, Member, NodeFile, ServiceTable};
-use seedbed_runtime::http::Cloud;
-use seedbed_runtime::identity::PublicKey;
+use seedbed_real::deploy::{Address, DEFAULT_LOG_MAX, Limits, Member, NodeFile, ServiceTable};
+use seedbed_transport::identity::PublicKey;
 
 use crate::files::{SCHEDULER, has_parameter, service_with, set_parameter};
 
-/// What all nodes of a cloud have in common.
-#[derive(Default)]
+/// The settings that the first node takes from a cluster file or a backup.
 pub(crate) struct Shared {
     pub(crate) name: String,
     pub(crate) services: ServiceTable,
     pub(crate) limits: Limits,
     pub(crate) faults: bool,
+    pub(crate) private_reads: bool,
+    pub(crate) record_max: Option<Bytes>,
+    pub(crate) log_max: Bytes,
 }
 
 impl Shared {
+    /// The defaults, without services.
+    pub(crate) fn named(name: String) -> Self {
+        Self {
+            name,
+            services: ServiceTable::default(),
+            limits: Limits::default(),
+            faults: false,
+            private_reads: true,
+            record_max: None,
+            log_max: DEFAULT_LOG_MAX,
+        }
+    }
+
     /// The file of the first node with any address and key, for checks. Nothing listens there.
     pub(crate) fn example_node(self) -> Result<NodeFile> {
         Ok(self.first_node(&Address::new("127.0.0.1", 1)?, PublicKey([1; 32])))
@@ -26,7 +40,7 @@ impl Shared {
 
     /// The file of a node that is the only member, and the only voter, until others join.
     pub(super) fn first_node(self, address: &Address, key: PublicKey) -> NodeFile {
-        let Self { name, mut services, limits, faults } = self;
+        let Self { name, mut services, limits, faults, private_reads, record_max, log_max } = self;
         if let Some(files) = service_with(&mut services, files::NAME) {
             set_parameter(files, "growing", Some(Value::Bool(true)));
         }
@@ -37,28 +51,20 @@ impl Shared {
                 set_parameter(tasks, "hubs_compute", Some(Value::Bool(true)));
             }
         }
+        let member = Member {
+            index: 0.into(),
+            address: address.clone(),
+            keys: vec![key.to_string().into()],
+            voter: true,
+        };
         NodeFile {
-            cluster: name.into(),
-            epoch: 1,
-            node: 0.into(),
-            name: None,
-            protocol: String::from(Cloud::PROTOCOL).into(),
-            params: None,
             service: services,
-            key: "key".into(),
-            data: "data".into(),
-            listen: address.clone(),
-            api: Api::default(),
-            member: vec![Member {
-                index: 0.into(),
-                address: address.clone(),
-                keys: vec![key.to_string().into()],
-                voter: true,
-            }],
             limits,
-            record: None,
             faults,
-            log: LogLevel::Info,
+            private_reads,
+            record_max,
+            log_max,
+            ..NodeFile::new(&name, 0, address.clone(), vec![member])
         }
     }
 }

@@ -7,11 +7,10 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use seedbed_contract::settings::Value;
 use seedbed_core_files::CLUSTER_KEY;
-use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, assignment, print};
 use seedbed_real::deploy::private_files::{create_secrets_folder, kept_key, kept_secret, replace};
 use seedbed_real::deploy::{ClusterPlan, NodePlan, record_first_versions};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use super::backup::{Source, remarks};
 use super::first_node::Shared;
@@ -66,7 +65,6 @@ struct FirstMachine {
 /// What a first machine begins with, apart from its data.
 struct Founding {
     shared: Shared,
-    additions: Additions,
     /// The sealed key of the certificate authority, unless the cloud gets a new one.
     authority: Option<String>,
     token: FirstToken,
@@ -80,7 +78,7 @@ impl Found {
         ensure!(!file.service.is_empty(), "{} has no services, so it is not a cloud", self.from.display());
         let (dir, mut services) = (&self.first.machine.dir, file.service);
         create_secrets_folder(dir)?;
-        seedbed_real::__private::write_programs(&plan, dir)?;
+        seedbed_real::deploy::write_programs(&plan, dir)?;
         for service in services.values_mut() {
             let Some(key) = registry.find(&service.protocol).and_then(|entry| entry.secret()) else {
                 continue;
@@ -91,9 +89,16 @@ impl Found {
                 set_parameter(service, key, Some(Value::Text(secret)));
             }
         }
-        let shared = Shared { name, services, limits: file.limits, faults: file.faults };
-        let additions = Additions::of_cluster(&plan).clone();
-        let founding = Founding { shared, additions, authority: None, token: FirstToken::Derived };
+        let shared = Shared {
+            name,
+            services,
+            limits: file.limits,
+            faults: file.faults,
+            private_reads: file.private_reads,
+            record_max: file.record_max,
+            log_max: file.log_max,
+        };
+        let founding = Founding { shared, authority: None, token: FirstToken::Derived };
         self.first.equip(founding, addresses, registry)?;
         print(&self.first.next_steps(registry)?)?;
         self.first.machine.run(registry)
@@ -129,8 +134,7 @@ impl Restore {
             None => FirstToken::Random,
         };
         let about_token = describe_token(&token, &dir.join(TOKEN_FILE));
-        let additions = settings.additions.clone();
-        let founding = Founding { shared, additions, authority: settings.authority.clone(), token };
+        let founding = Founding { shared, authority: settings.authority.clone(), token };
         self.first.equip(founding, addresses, registry)?;
         let next_steps = self.first.next_steps(registry)?;
         target.commit()?;
@@ -183,7 +187,7 @@ impl FirstMachine {
     /// Writes the files of the node.
     fn equip(
         &self,
-        Founding { shared, additions, authority, token }: Founding,
+        Founding { shared, authority, token }: Founding,
         addresses: Addresses,
         registry: &Registry,
     ) -> Result<()> {
@@ -198,7 +202,7 @@ impl FirstMachine {
         };
         replace(&machine.dir.join(FOUNDED), b"")?;
         record_first_versions(&machine.dir, &file, registry)?;
-        machine.equip(file, &additions, addresses, &protection, token)
+        machine.equip(file, addresses, &protection, token)
     }
 
     /// Invites further machines, and returns the text for the operator.

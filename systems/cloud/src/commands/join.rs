@@ -9,12 +9,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, Verdict, print};
 use seedbed_real::deploy::private_files::{create_secrets_folder, replace};
 use seedbed_real::deploy::{AdmissionError, Joiner, NodePlan, Token, way_to};
-use seedbed_runner::run::Registry;
-use seedbed_runtime::identity::{JoinDeniedError, JoinError};
+use seedbed_runner::registry::Registry;
+use seedbed_transport::identity::{JoinDeniedError, JoinError};
 
 use super::machine::{Addresses, FOLDER, FirstToken, Machine, Protection};
 use crate::credentials::{self, Credentials};
@@ -113,8 +112,7 @@ impl Join {
             }
             let fetched = credentials::fetch(&plan, &token)?;
             replace(&plan.path(USED_INVITATION), receipt(&token).as_bytes())?;
-            let additions = Additions::of_node(&plan).clone();
-            machine.equip(plan.file, &additions, addresses, &protection, FirstToken::Fetched(fetched))?;
+            machine.equip(plan.file, addresses, &protection, FirstToken::Fetched(fetched))?;
         }
         print(&format!("{} has joined the cloud `{}`.\n", machine.name, token.grant.cluster.escape_debug()))?;
         machine.run(registry)

@@ -5,15 +5,15 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use seedbed_real::__private::Additions;
 use seedbed_real::commands::{Done, Verdict, print, program, run_node, warn_of_git};
 use seedbed_real::deploy::certificates::{
     CA_FILE, CERTIFICATE, CERTIFICATE_KEY, is_signed_by_seedbed, protect,
 };
 use seedbed_real::deploy::private_files::replace;
 use seedbed_real::deploy::{Address, Api, NodeFile, NodePlan};
-use seedbed_runner::run::{Registry, quoted};
-use seedbed_runtime::http::Certificate;
+use seedbed_runner::common::shell::quoted;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::http::Certificate;
 
 pub(super) use crate::credentials::FirstToken;
 use crate::credentials::{Credentials, TOKEN_FILE, install};
@@ -132,7 +132,6 @@ impl Machine {
     pub(super) fn equip(
         &self,
         mut file: NodeFile,
-        additions: &Additions,
         addresses: Addresses,
         protection: &Protection,
         token: FirstToken,
@@ -171,7 +170,7 @@ impl Machine {
             protect(&self.dir, &file.cluster, &mut file.api)?;
         }
         write_env(&self.dir, &file)?;
-        Ok(write(NODE_FILE, &format!("# Written by `seedbed cloud`.\n{}", additions.document(&file)))?)
+        Ok(write(NODE_FILE, &format!("# Written by `seedbed cloud`.\n{}", file.document()))?)
     }
 
     /// Prints the next steps, and runs the node unless the operator does that.

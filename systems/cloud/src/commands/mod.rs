@@ -14,7 +14,7 @@ mod show;
 use clap::{Args, Subcommand};
 use seedbed_real::commands::Done;
 use seedbed_real::commands::client::{Endpoints, settle};
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use crate::node::members::Change;
 

@@ -10,8 +10,8 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use seedbed_real::commands::client::{Client, ClientError, Endpoints, plain};
 use seedbed_real::commands::{Done, Verdict, print};
-use seedbed_runner::run::Registry;
-use seedbed_runtime::http::Token;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::http::Token;
 use serde_json::{Value, json};
 
 use crate::credentials::{Replaced, Replacement, TOKEN_ROUTE, random_secret, with_suffix, write_durably};

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use seedbed_real::commands::{Done, print, program};
-use seedbed_runner::run::{Registry, quoted};
+use seedbed_runner::common::shell::quoted;
+use seedbed_runner::registry::Registry;
 
 use super::backup::save;
 use crate::rescue::Inputs;

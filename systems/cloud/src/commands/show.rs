@@ -5,8 +5,8 @@ use seedbed_real::commands::client::{Endpoints, plain};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::status::aligned;
 use seedbed_real::commands::{Done, Verdict, print};
-use seedbed_runtime::http::rest::escaped;
-use seedbed_runtime::http::verdict;
+use seedbed_transport::http::rest::escaped;
+use seedbed_transport::http::verdict;
 
 use crate::node::audit::Line;
 use crate::node::overview::{NodeState, Overview};

@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use seedbed_contract::settings::Value;
 use seedbed_real::deploy::certificates::Authority;
 use seedbed_real::deploy::{NodeFile, NodePlan};
-use seedbed_runtime::http::{Problem, Token};
+use seedbed_transport::http::{Problem, Token};
 use serde::{Deserialize, Serialize};
 
 use super::authority;

@@ -7,8 +7,8 @@ use std::time::Duration;
 use axum::http::Method;
 use futures_util::future::join_all;
 use seedbed_contract::NodeId;
-use seedbed_runtime::http::Problem;
-use seedbed_runtime::identity::{PublicKey, SignedStatement};
+use seedbed_transport::http::Problem;
+use seedbed_transport::identity::{PublicKey, SignedStatement};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 

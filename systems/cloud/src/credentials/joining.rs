@@ -9,8 +9,8 @@ use axum::http::Request;
 use hyper_util::rt::TokioIo;
 use seedbed_contract::NodeId;
 use seedbed_real::deploy::{NodeFile, NodePlan, SecretKey, Token};
-use seedbed_runtime::__private::ProgressDeadline;
-use seedbed_runtime::identity::{ALPN_API, Trust, dialling, nobody};
+use seedbed_transport::identity::frames::ProgressDeadline;
+use seedbed_transport::identity::{ALPN_API, Trust, dialling, nobody};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::Result;
 use seedbed_real::deploy::Site;
-use seedbed_runtime::http::{Inside, Token};
+use seedbed_transport::http::{Inside, Token};
 
 use super::current::Credentials;
 use super::folder::{Folder, Stored};

@@ -6,7 +6,7 @@
 use axum::http::StatusCode;
 use seedbed_contract::NodeId;
 use seedbed_real::deploy::certificates::CA_FILE;
-use seedbed_runtime::http::{AuditRecord, Caller, Problem};
+use seedbed_transport::http::{AuditRecord, Caller, Problem};
 use serde::{Deserialize, Serialize};
 
 use super::authority::{generate, seal};

@@ -8,8 +8,8 @@ use axum::extract::{Extension, Json, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::post;
-use seedbed_runtime::http::rest::{self, NO_REPLY, NODE_DOWN};
-use seedbed_runtime::http::{Body, Caller, FromMember, Operation, Problem, Route};
+use seedbed_transport::http::rest::{self, NO_REPLY, NODE_DOWN};
+use seedbed_transport::http::{Body, Caller, FromMember, Operation, Problem, Route};
 
 use super::exchange::PeerRequest;
 use super::replacing::{Origin, Replacement};

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use axum::http::{Method, StatusCode};
 use futures_util::future::try_join_all;
-use seedbed_runtime::http::Problem;
-use seedbed_runtime::http::rest::escaped;
+use seedbed_transport::http::Problem;
+use seedbed_transport::http::rest::escaped;
 use serde::Deserialize;
 
 use crate::node::{CloudNode, unavailable};

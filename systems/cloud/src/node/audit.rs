@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use seedbed_contract::NodeId;
-use seedbed_runtime::http::AuditRecord;
+use seedbed_transport::http::AuditRecord;
 use serde::{Deserialize, Serialize};
 
 /// How long the log keeps files. It keeps at most `KEPT_BYTES` of them, and the oldest go first.

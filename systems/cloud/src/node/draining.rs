@@ -2,8 +2,8 @@
 
 use seedbed_contract::NodeId;
 use seedbed_core_files::{Answer, CHUNK, Census, Command, Files, NAME, NodeState as Storage, Query, Reply};
-use seedbed_runtime::host::Handle;
-use seedbed_runtime::http::{ApiState, Problem};
+use seedbed_transport::host::Handle;
+use seedbed_transport::http::{ApiState, Problem};
 use serde_json::json;
 
 use super::CloudNode;

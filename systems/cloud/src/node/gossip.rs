@@ -10,9 +10,10 @@ use futures_util::future::join_all;
 use seedbed_contract::NodeId;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_real::deploy::private_files::replace;
-use seedbed_runtime::__private::{Spool, note_background_error};
-use seedbed_runtime::http::{AuditRecord, Problem};
-use seedbed_runtime::identity::Statement;
+use seedbed_transport::background_errors::note_background_error;
+use seedbed_transport::http::{AuditRecord, Problem};
+use seedbed_transport::identity::Statement;
+use seedbed_transport::spool::Spool;
 use serde::{Deserialize, Serialize};
 
 use super::audit::Lengths;

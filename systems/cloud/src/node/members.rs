@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use seedbed_contract::NodeId;
-use seedbed_runtime::http::Problem;
-use seedbed_runtime::identity::Statement;
+use seedbed_transport::http::Problem;
+use seedbed_transport::identity::Statement;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 

@@ -24,9 +24,10 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use seedbed_contract::NodeId;
 use seedbed_real::deploy::{CloudExtension, NodePlan, Site};
-use seedbed_runtime::__private::{Clocks, Spool};
-use seedbed_runtime::http::{AuditRecord, Extension, Inside, Problem};
 use seedbed_system_files::health::{Machine, describe_machines};
+use seedbed_transport::http::clocks::Clocks;
+use seedbed_transport::http::{AuditRecord, Extension, Inside, Problem};
+use seedbed_transport::spool::Spool;
 
 use self::audit::AuditLog;
 use self::gossip::Names;

@@ -15,8 +15,8 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
-use seedbed_contract::__private::MIN_PEER_RATE;
 use seedbed_contract::NodeId;
+use seedbed_contract::progress::MIN_PEER_RATE;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 

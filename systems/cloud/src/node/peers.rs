@@ -11,8 +11,8 @@ use futures_util::StreamExt;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
 use seedbed_contract::NodeId;
-use seedbed_runtime::__private::ProgressDeadline;
-use seedbed_runtime::http::{Problem, UNAUDITED};
+use seedbed_transport::http::{Problem, UNAUDITED};
+use seedbed_transport::identity::frames::ProgressDeadline;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 

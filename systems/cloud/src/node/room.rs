@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::Access;
-use seedbed_runtime::http::verdict::is_disk_low;
+use seedbed_transport::http::verdict::is_disk_low;
 
 use super::CloudNode;
 use super::peers::GLANCE;

@@ -10,10 +10,10 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use futures_util::future::join_all;
 use seedbed_contract::{NodeId, users};
-use seedbed_real::__private::drain;
-use seedbed_runtime::http::rest::schema::{boolean, natural, text};
-use seedbed_runtime::http::rest::{self, NO_REPLY, NODE_DOWN};
-use seedbed_runtime::http::{
+use seedbed_real::deploy::drain;
+use seedbed_transport::http::rest::schema::{boolean, natural, text};
+use seedbed_transport::http::rest::{self, NO_REPLY, NODE_DOWN};
+use seedbed_transport::http::{
     Answer, Body, CLUSTER, Caller, ExtraRoute, Operation, Parameter, Place, Problem, Route, Scope,
 };
 use serde::Deserialize;

@@ -6,9 +6,9 @@ use std::time::Duration;
 use data_encoding::HEXLOWER;
 use seedbed_contract::{Blob, BlobId, NodeId};
 use seedbed_core_documents::replica::{Coverage, Replica};
-use seedbed_runtime::host::Handle;
-use seedbed_runtime::http::Problem;
-use seedbed_runtime::store::log::{blob_ids, import_blob, read_blob};
+use seedbed_transport::host::Handle;
+use seedbed_transport::http::Problem;
+use seedbed_transport::store::log::{blob_ids, import_blob, read_blob};
 
 use super::peers::PATIENCE;
 use super::routes::{COVERAGE, MODULES};
@@ -31,7 +31,7 @@ impl CloudNode {
             .inspect(Replica::coverage)
             .await
             .ok_or_else(|| unavailable("the documents are down"))?;
-        postcard::to_allocvec(&coverage).map_err(failed)
+        postcard::to_vec(&coverage).map_err(failed)
     }
 
     /// Waits until this node has all documents that another one has now. Returns whether it has.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use axum::http::StatusCode;
 use futures_util::future::try_join_all;
 use seedbed_contract::NodeId;
-use seedbed_runtime::http::{AuditRecord, Problem};
+use seedbed_transport::http::{AuditRecord, Problem};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seedbed_core_files::{Files, NAME};
-use seedbed_runtime::host::Handle;
-use seedbed_runtime::http::verdict::Level;
 use seedbed_system_files::health::trouble::{Kind, StorageTrouble, files_trouble, timely_condition, unknown};
 use seedbed_system_files::health::{Condition, condition};
+use seedbed_transport::host::Handle;
+use seedbed_transport::http::verdict::Level;
 
 use super::CloudNode;
 use super::overview::Overview;

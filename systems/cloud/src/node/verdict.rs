@@ -1,9 +1,9 @@
 //! The state of a cloud in a few sentences: what is wrong, and what to do.
 
-use seedbed_real::__private::duplicate_warning;
-use seedbed_runtime::http::Stall;
-use seedbed_runtime::http::verdict::{Level, Verdict, listed};
+use seedbed_real::deploy::duplicate_warning;
 use seedbed_system_files::health::trouble::StorageTrouble;
+use seedbed_transport::http::Stall;
+use seedbed_transport::http::verdict::{Level, Verdict, listed};
 
 use super::overview::{NodeState, Overview, ServiceState};
 use super::storage;

@@ -1,6 +1,6 @@
 //! Refuses changes of votes that would put a log at risk.
 
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 
 use super::members::{Margin, refused};
 use super::overview::{NodeState, Overview, ServiceState, spare_voters};

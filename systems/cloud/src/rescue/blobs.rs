@@ -9,10 +9,9 @@ use data_encoding::HEXLOWER;
 use seedbed_contract::BlobId;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_core_files::Catalogue;
-use seedbed_runtime::__private::read_packed_blob;
-use seedbed_runtime::store::StoreError;
-use seedbed_runtime::store::log::{blob_ids, read_blob};
-use seedbed_runtime::store::pack::{self, PackReader};
+use seedbed_transport::store::StoreError;
+use seedbed_transport::store::log::{blob_ids, read_blob};
+use seedbed_transport::store::pack::{self, PackReader};
 
 use super::folder::{Folder, Source};
 use crate::backup::{About, Writer};
@@ -43,7 +42,7 @@ impl Chunks {
         let mut told = OrderedSet::new();
         for id in &self.needed {
             let chunk = self.packs.iter().find_map(|pack| {
-                read_packed_blob(pack, *id).unwrap_or_else(|error| {
+                pack.try_load(*id).unwrap_or_else(|error| {
                     // The notes of the backup are written already, and a bad sector must not end a rescue.
                     if told.insert(error.to_string()) {
                         eprintln!("warning: a copy of a chunk cannot be read: {error}");

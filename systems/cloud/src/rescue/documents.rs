@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use seedbed_contract::NodeId;
+use seedbed_contract::encoded::EncodeError;
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_core_documents::Refusal;
 use seedbed_core_documents::replica::{Config, MergedReplicas, Record, Replica};
@@ -43,18 +44,13 @@ impl Merger {
     }
 
     /// The encoded records of one store with all documents.
-    pub(crate) fn records(&self) -> postcard::Result<Vec<Vec<u8>>> {
-        self.merged
-            .iter()
-            .flat_map(MergedReplicas::records)
-            .map(|record| postcard::to_allocvec(&record))
-            .collect()
+    pub(crate) fn records(&self) -> Result<Vec<Vec<u8>>, EncodeError> {
+        self.merged.iter().flat_map(MergedReplicas::records).map(|record| postcard::to_vec(&record)).collect()
     }
 }
 
 pub(crate) fn decode(records: impl IntoIterator<Item = Vec<u8>>) -> Result<Vec<Record>> {
-    let decoded: postcard::Result<_> =
-        records.into_iter().map(|bytes| postcard::from_bytes(&bytes)).collect();
+    let decoded: Result<_, _> = records.into_iter().map(|bytes| postcard::from_bytes(&bytes)).collect();
     decoded.context("this program cannot decode its records")
 }
 

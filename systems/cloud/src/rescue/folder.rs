@@ -9,9 +9,9 @@ use anyhow::{Context, Result, bail, ensure};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{NodeId, Tag};
 use seedbed_real::deploy::{FormatError, NodePlan};
-use seedbed_runner::run::Registry;
-use seedbed_runtime::store::StoreError;
-use seedbed_runtime::store::log::{Salvaged, StoppedStore};
+use seedbed_runner::registry::Registry;
+use seedbed_transport::store::StoreError;
+use seedbed_transport::store::log::{Salvaged, StoppedStore};
 
 use super::age::{has_shut_down, last_event_of_copy};
 use crate::backup::without_source;

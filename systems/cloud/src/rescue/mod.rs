@@ -17,9 +17,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 use seedbed_contract::settings::Value;
 use seedbed_core_files::{self as files, CLUSTER_KEY};
-use seedbed_real::__private::Additions;
 use seedbed_real::deploy::NodeFile;
-use seedbed_runner::run::Registry;
+use seedbed_runner::registry::Registry;
 
 use self::blobs::{AuditFiles, Chunks, Modules};
 use self::folder::{Folder, Source};
@@ -57,7 +56,6 @@ enum State {
 pub(crate) struct Plan {
     about: About,
     file: NodeFile,
-    additions: Additions,
     credentials: Credentials,
     /// In the order of the services in `about`.
     states: Vec<State>,
@@ -123,8 +121,7 @@ impl Inputs {
             [about.notes, about.warnings].concat().join("\n")
         );
         let audit = AuditFiles::find(&self.folders, &mut about);
-        let additions = Additions::of_node(&self.folders[0].plan).clone();
-        Ok(Plan { about, file, additions, credentials, states, modules, audit, chunks })
+        Ok(Plan { about, file, credentials, states, modules, audit, chunks })
     }
 
     /// The file of the newest folder, with the services and cluster keys of all.
@@ -214,7 +211,7 @@ impl Plan {
     }
 
     fn write_entries(self, inputs: &Inputs, archive: &mut Writer<impl Write>) -> Result<()> {
-        archive.settings(&self.about, &self.file, &self.additions, &self.credentials)?;
+        archive.settings(&self.about, &self.file, &self.credentials)?;
         debug_assert_eq!(self.about.services.len(), self.states.len());
         for (part, state) in self.about.services.iter().zip(self.states) {
             match state {

@@ -1,9 +1,7 @@
 //! The simulator's event loop for database sync. It has a crate of its own, so that only it needs full optimisation.
 
-#[doc(hidden)]
-pub mod __private {
-    use seedbed_core_documents::replica::Replica;
-    use seedbed_runner::__private::EventLoop;
+use seedbed_core_documents::replica::Replica;
+use seedbed_runner::execution::event_loop::EventLoop;
 
-    pub static REPLICA: EventLoop<Replica> = EventLoop::COMPILED_HERE;
-}
+/// Nothing reads it. It makes the compiler build the loop in this crate.
+pub static REPLICA: EventLoop<Replica> = EventLoop::COMPILED_HERE;

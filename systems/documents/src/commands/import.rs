@@ -9,7 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, bail};
 use clap::Args;
-use seedbed_real::__private::Backoff;
+use seedbed_real::commands::Backoff;
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Client, ClientError, plain};
 use seedbed_real::commands::progress::Progress;
@@ -48,7 +48,7 @@ pub(super) struct Import {
     #[arg(long, value_name = "LINES", default_value_t = 0)]
     skip: u64,
     /// How long to retry when the node stops answering, in seconds.
-    #[arg(long, alias = "patience", value_name = "SECONDS", default_value_t = 30)]
+    #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     retry_for: u64,
 }
 

@@ -15,7 +15,7 @@ use seedbed_real::commands::client::Endpoint;
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::{Done, Verdict, print};
-use seedbed_runtime::http::rest::escaped;
+use seedbed_transport::http::rest::escaped;
 use serde_json::Value;
 
 /// Read and write replicated JSON documents through any replica.

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use seedbed_core_documents::replica::{Command, Replica, Reply};
 use seedbed_core_documents::{DocumentId, Name};
-use seedbed_runtime::http::rest::json_text;
-use seedbed_runtime::http::{ApiState, Problem};
+use seedbed_transport::http::rest::json_text;
+use seedbed_transport::http::{ApiState, Problem};
 
 use super::copies::Copies;
 use super::errors;

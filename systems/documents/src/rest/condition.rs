@@ -2,8 +2,8 @@
 
 use seedbed_core_documents::replica::{Command, DocumentView, Replica, Reply, Version};
 use seedbed_core_documents::{DocumentId, Name, Refusal};
-use seedbed_runtime::http::conditions::{ATTEMPTS_MAX, Conditions, Simple, Validators, contended};
-use seedbed_runtime::http::{ApiState, Problem};
+use seedbed_transport::http::conditions::{ATTEMPTS_MAX, Conditions, Simple, Validators, contended};
+use seedbed_transport::http::{ApiState, Problem};
 
 use super::copies::Copies;
 use super::errors;

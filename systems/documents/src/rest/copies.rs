@@ -2,9 +2,8 @@
 
 use axum::http::{StatusCode, Uri};
 use seedbed_core_documents::replica::{Command, Replica, Reply};
-use seedbed_runtime::__private::ask_transfer;
-use seedbed_runtime::http::rest::{self, excerpt};
-use seedbed_runtime::http::{ApiState, Problem};
+use seedbed_transport::http::rest::{self, excerpt};
+use seedbed_transport::http::{ApiState, Problem};
 
 /// The number of replicas that must take part in a request.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -40,7 +39,7 @@ impl Copies {
             return api.ask(command).await;
         }
         let is_read = command.is_read();
-        match ask_transfer(api, Command::WriteCopies { command: Box::new(command), copies: self.0 }).await? {
+        match api.ask_transfer(Command::WriteCopies { command: Box::new(command), copies: self.0 }).await? {
             Reply::FewerCopies { have, copies } if is_read => {
                 let detail = format!(
                     "the read has no quorum: {have} of the {copies} replicas that it needs have answered"

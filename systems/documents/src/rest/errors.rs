@@ -1,10 +1,9 @@
 //! What a refusal of the replica is in the terms of HTTP.
 
 use axum::http::StatusCode;
-use seedbed_core_documents::__private::REFUSED_BY_MEMBERS;
-use seedbed_core_documents::Refusal;
 use seedbed_core_documents::replica::Reply;
-use seedbed_runtime::http::Problem;
+use seedbed_core_documents::{REFUSED_BY_MEMBERS, Refusal};
+use seedbed_transport::http::Problem;
 
 /// A refusal as problem details.
 pub(super) fn problem(refusal: &Refusal) -> Problem {

@@ -9,7 +9,7 @@ use axum::response::{Response, sse};
 use futures_util::{Stream, stream};
 use seedbed_core_documents::Name;
 use seedbed_core_documents::replica::{Command, Replica, Reply};
-use seedbed_runtime::http::{ApiState, Problem, rest};
+use seedbed_transport::http::{ApiState, Problem, rest};
 use tokio::sync::watch;
 
 use super::target::{self, InCollection};

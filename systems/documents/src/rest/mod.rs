@@ -18,7 +18,7 @@ mod tests;
 mod writing;
 
 use seedbed_core_documents::replica::Replica;
-use seedbed_runtime::http::Resources;
+use seedbed_transport::http::Resources;
 
 /// The REST resources of replicas.
 #[must_use]

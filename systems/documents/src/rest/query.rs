@@ -6,8 +6,8 @@ use std::ops::Bound;
 use seedbed_contract::Json;
 use seedbed_core_documents::Pointer;
 use seedbed_core_documents::store::{Filter, Order, Query, Test};
-use seedbed_runtime::http::Problem;
-use seedbed_runtime::http::rest::{self, excerpt};
+use seedbed_transport::http::Problem;
+use seedbed_transport::http::rest::{self, excerpt};
 
 /// The name that may be given more than once.
 const WHERE: &str = "where";

@@ -7,9 +7,9 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use seedbed_contract::users::Level;
 use seedbed_core_documents::replica::{Command, DocumentView, Replica, Reply};
-use seedbed_runtime::http::conditions::{self, Conditions, Reading, Validators};
-use seedbed_runtime::http::rest::{self, json_text};
-use seedbed_runtime::http::{ApiState, Caller, Problem};
+use seedbed_transport::http::conditions::{self, Conditions, Reading, Validators};
+use seedbed_transport::http::rest::{self, json_text};
+use seedbed_transport::http::{ApiState, Caller, Problem};
 use serde_json::json;
 
 use super::copies::Copies;

@@ -3,11 +3,11 @@
 use axum::routing::{delete, get, patch, post, put};
 use seedbed_core_documents::DOCUMENT_NAME_MAX;
 use seedbed_core_documents::replica::Replica;
-use seedbed_runtime::http::rest::schema::{
+use seedbed_transport::http::rest::schema::{
     self, Schemas, described, list, map, natural, nullable, object, one_of, reference, text,
 };
-use seedbed_runtime::http::rest::{DISK_FULL, NO_REPLY, NODE_DOWN};
-use seedbed_runtime::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Scope};
+use seedbed_transport::http::rest::{DISK_FULL, NO_REPLY, NODE_DOWN};
+use seedbed_transport::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Scope};
 use serde_json::{Value, json};
 
 use super::target::DOCUMENT_BODY_MAX;

@@ -8,8 +8,8 @@ use axum::http::{StatusCode, header};
 use seedbed_contract::{Json, JsonError};
 use seedbed_core_documents::replica::Replica;
 use seedbed_core_documents::{DocumentId, DocumentIdError, Name, Refusal};
-use seedbed_runtime::http::rest::excerpt;
-use seedbed_runtime::http::{ApiState, Problem};
+use seedbed_transport::http::rest::excerpt;
+use seedbed_transport::http::{ApiState, Problem};
 
 use super::errors;
 

@@ -1,16 +1,16 @@
 //! Replicated documents as clients of a replica see them.
 
 #[expect(dead_code, reason = "other tests of HTTP use the rest")]
-#[path = "../../../../transport/runtime/tests/http/fixture.rs"]
+#[path = "../../../../transport/tests/http/fixture.rs"]
 mod fixture;
 #[expect(dead_code, reason = "other tests of HTTP use the rest")]
-#[path = "../../../../transport/runtime/tests/http/node.rs"]
+#[path = "../../../../transport/tests/http/node.rs"]
 mod node;
 
 use seedbed_contract::Subject;
 use seedbed_core_documents::replica::{Parameters, Replica};
-use seedbed_runtime::host::Handle;
-use seedbed_runtime::http::HttpServer;
+use seedbed_transport::host::Handle;
+use seedbed_transport::http::HttpServer;
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;

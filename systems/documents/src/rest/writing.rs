@@ -7,9 +7,9 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use seedbed_core_documents::replica::{Command, Replica, Reply, Version};
 use seedbed_core_documents::{Deletes, FieldKind, Name, Pointer, Refusal, Schema};
-use seedbed_runtime::http::conditions::{self, Conditions};
-use seedbed_runtime::http::rest::{self, json_text};
-use seedbed_runtime::http::{ApiState, Problem};
+use seedbed_transport::http::conditions::{self, Conditions};
+use seedbed_transport::http::rest::{self, json_text};
+use seedbed_transport::http::{ApiState, Problem};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -50,29 +50,25 @@ impl Plan {
             DeletesPlan::Win => Deletes::Win,
             DeletesPlan::YieldToUpdates => Deletes::YieldToUpdates,
         };
-        let mut fields = Vec::new();
-        let mut atomic = Vec::new();
-        for (path, kind) in self.fields {
-            match kind {
-                KindPlan::MultiValue => fields.push((path, FieldKind::MultiValue)),
-                KindPlan::Counter => fields.push((path, FieldKind::Counter)),
-                KindPlan::Set => fields.push((path, FieldKind::Set)),
-                KindPlan::Atomic => atomic.push(path),
-            }
-        }
+        let kind = |plan| match plan {
+            KindPlan::MultiValue => FieldKind::MultiValue,
+            KindPlan::Counter => FieldKind::Counter,
+            KindPlan::Set => FieldKind::Set,
+            KindPlan::Atomic => FieldKind::Atomic,
+        };
+        let fields: Vec<_> = self.fields.into_iter().map(|(path, plan)| (path, kind(plan))).collect();
         // Elsewhere, `*` is an ordinary name, which earlier schemas may have.
         let has_star = |path: &Pointer| path.to_string().split('/').any(|name| name == "*");
-        if atomic.iter().any(has_star)
-            && let Some((path, _)) = fields.iter().find(|(path, _)| has_star(path))
+        let mut starred = fields.iter().filter(|(path, _)| has_star(path));
+        if starred.clone().any(|(_, kind)| *kind == FieldKind::Atomic)
+            && let Some((path, _)) = starred.find(|(_, kind)| *kind != FieldKind::Atomic)
         {
             let detail = format!(
                 "`{path}` is not atomic: only in the path of an atomic field, `*` stands for every key"
             );
             return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, detail));
         }
-        Schema::new(deletes, fields)
-            .and_then(|schema| schema.with_atomic(atomic))
-            .map_err(|refusal| errors::problem(&refusal))
+        Schema::new(deletes, fields).map_err(|refusal| errors::problem(&refusal))
     }
 }
 
@@ -87,11 +83,11 @@ impl From<&Schema> for Plan {
                 FieldKind::MultiValue => KindPlan::MultiValue,
                 FieldKind::Counter => KindPlan::Counter,
                 FieldKind::Set => KindPlan::Set,
+                FieldKind::Atomic => KindPlan::Atomic,
             };
             (path.clone(), kind)
         });
-        let atomic = schema.atomic_fields().map(|path| (path.clone(), KindPlan::Atomic));
-        Self { deletes, fields: fields.chain(atomic).collect() }
+        Self { deletes, fields: fields.collect() }
     }
 }
 

@@ -3,9 +3,9 @@
 use std::process::ExitCode;
 
 use seedbed_core_elections::{bully, raft, ring, swim};
-use seedbed_framework::__private::REAL_COMMANDS;
-use seedbed_framework::scenarios::library::{Builtin, Library};
-use seedbed_loop_elections as _; // Only a crate that is named lends its optimised code.
+use seedbed_framework::program::REAL_COMMANDS;
+use seedbed_loop_elections as _;
+use seedbed_runner::library::{Builtin, Library}; // Only a crate that is named lends its optimised code.
 
 macro_rules! scenarios {
     ($($name:literal)*) => {

@@ -10,7 +10,7 @@ use clap::Args;
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Client, ClientError, Credentials};
 use seedbed_real::commands::{Done, Verdict};
-use seedbed_runtime::http::rest::escaped;
+use seedbed_transport::http::rest::escaped;
 
 use crate::rest::{SHARE_HEADER, SHARE_SECRET};
 

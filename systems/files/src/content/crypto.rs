@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use ring::rand::{SecureRandom, SystemRandom};
 use seedbed_core_files::cipher::{self, Purpose};
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 
 use super::{Api, internal};
 

@@ -2,12 +2,11 @@
 
 use bytes::Bytes;
 use seedbed_contract::Blob;
-use seedbed_core_files::__private::{
-    Chunking, ChunkingError, Cutter, KeyedChunk, Position, Sealer, SingleChunk, chunking,
-};
-use seedbed_core_files::INLINE_MAX;
 use seedbed_core_files::cipher::Purpose;
-use seedbed_runtime::http::Problem;
+use seedbed_core_files::{
+    Chunking, ChunkingError, Cutter, INLINE_MAX, KeyedChunk, Position, Sealer, SingleChunk,
+};
+use seedbed_transport::http::Problem;
 
 use super::crypto::{Key, random};
 use super::subtrees::Subtrees;
@@ -96,7 +95,7 @@ impl Stages {
 /// Whether a whole file of at most a MiB needs no upload, because one entry writes it.
 pub(crate) async fn is_one_piece(api: &Api, content: &[u8]) -> Result<bool, TransferError> {
     let size = content.len();
-    let Some(chunking) = chunking(api.config()).filter(|it| size > INLINE_MAX && it.chunker().is_some())
+    let Some(chunking) = api.config().chunking().filter(|it| size > INLINE_MAX && it.chunker().is_some())
     else {
         return Ok(true);
     };
@@ -115,7 +114,7 @@ pub(crate) enum PieceSealer {
 
 impl PieceSealer {
     pub(crate) fn new(api: &Api, name: &str, key: Key, size: usize) -> Result<Self, Problem> {
-        let Some(chunking) = chunking(api.config()).filter(|_| size > INLINE_MAX) else {
+        let Some(chunking) = api.config().chunking().filter(|_| size > INLINE_MAX) else {
             return Ok(Self::Private(key));
         };
         Ok(chunking.single_chunk(&Key::of_cluster(api)?.0, name).map_or(Self::Private(key), Self::Shared))

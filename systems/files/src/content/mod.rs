@@ -12,11 +12,9 @@ pub(crate) mod writing;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use axum::http::StatusCode;
-use seedbed_core_files::__private::ChunkingError;
-use seedbed_core_files::{Answer, Command, FileError, Files, Reply};
+use seedbed_core_files::{Answer, ChunkingError, Command, FileError, Files, Reply};
 use seedbed_core_log::Refusal;
-use seedbed_runtime::__private::ask_transfer;
-use seedbed_runtime::http::{ApiState, Problem};
+use seedbed_transport::http::{ApiState, Problem};
 use tokio::sync::Semaphore;
 
 use crate::rest::problem;
@@ -65,7 +63,7 @@ impl From<TransferError> for Problem {
 
 /// Gives the node a command, and returns its reply.
 pub(crate) async fn submit(api: &Api, command: Command) -> Result<Reply, Problem> {
-    ask_transfer(api, command).await
+    api.ask_transfer(command).await
 }
 
 pub(crate) async fn ask(api: &Api, command: impl Into<Command>) -> Result<Answer, Problem> {

@@ -3,9 +3,8 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use seedbed_core_files::__private::PartFormat;
-use seedbed_core_files::{Answer, CHUNK, FileError, Location, Part, Query};
-use seedbed_runtime::http::Problem;
+use seedbed_core_files::{Answer, CHUNK, FileError, Location, Part, PartFormat, Query};
+use seedbed_transport::http::Problem;
 
 use super::crypto::{Key, wrong_key};
 use super::{Api, ask, problem};

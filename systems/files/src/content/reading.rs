@@ -7,13 +7,11 @@ use std::time::Instant;
 use axum::body::Body;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
-use seedbed_core_files::__private::admits_download;
 use seedbed_core_files::cipher::Purpose;
 use seedbed_core_files::{
     Answer, Command, File, FileError, FirstSegment, ObjectAnswer, ObjectQuery, Part, PlacedSegment, Reply,
 };
-use seedbed_runtime::__private::ask_transfer;
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 use tokio::task::JoinHandle;
 
 use super::crypto::{Key, wrong_key};
@@ -114,7 +112,7 @@ impl Reader {
         if self.range.start == 0
             && READS.may_be_congested()
             && let Some(first) = self.page.parts.front().map(|part| part.chunk.id)
-            && !self.api.inspect(move |node| admits_download(node, first)).await?
+            && !self.api.inspect(move |node| node.admits_download(first)).await?
         {
             return Err(TransferError::Busy);
         }
@@ -174,7 +172,7 @@ impl Reader {
         let (api, key) = (self.api.clone(), self.key);
         tokio::spawn(async move {
             let began = Instant::now();
-            let sealed = match ask_transfer(&api, Command::Read(chunk)).await? {
+            let sealed = match api.ask_transfer(Command::Read(chunk)).await? {
                 Reply::Chunk(blob) => blob.into_bytes().unwrap_or_default(),
                 other => return Err(refusal(other)),
             };

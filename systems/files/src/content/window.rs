@@ -4,7 +4,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use seedbed_contract::Duration;
-use seedbed_core_files::__private::{Slot as Room, Window};
+use seedbed_core_files::{Slot as Room, Window};
 
 /// Reads have their own window, because those from the node's disk say nothing about its links.
 pub(super) static READS: SharedWindow = SharedWindow(Mutex::new(Window::INITIAL));

@@ -2,10 +2,9 @@
 
 use std::time::Instant;
 
-use seedbed_core_files::__private::admits_upload;
 use seedbed_core_files::{Command, Entry, FileError, Reply};
 use seedbed_core_log::Refusal;
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 use tokio::task::JoinSet;
 
 use super::window::WRITES;
@@ -13,7 +12,11 @@ use super::{Api, TransferError, ask, compute, internal, refusal, submit};
 
 /// Refuses an upload for which the node has no bandwidth, before it costs an entry of the log.
 pub(crate) async fn admit(api: &Api) -> Result<(), TransferError> {
-    if api.inspect(admits_upload).await? { Ok(()) } else { Err(TransferError::Busy) }
+    if api.inspect(seedbed_core_files::Files::admits_upload).await? {
+        Ok(())
+    } else {
+        Err(TransferError::Busy)
+    }
 }
 
 /// The chunks of one request that are on their way to the store.

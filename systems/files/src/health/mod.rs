@@ -10,8 +10,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use seedbed_contract::NodeId;
 use seedbed_core_files::{CHUNK, Command, Entry, FileError, Files, Health, NodeState, Reply, Room};
-use seedbed_runtime::host::Handle;
-use seedbed_runtime::http::{ApiState, Problem};
+use seedbed_transport::host::Handle;
+use seedbed_transport::http::{ApiState, Problem};
 
 pub(crate) use self::machines::machine;
 pub use self::machines::{Machine, describe_machines};

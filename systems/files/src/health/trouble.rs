@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use seedbed_contract::NodeId;
 use seedbed_core_files::Files;
-use seedbed_runtime::host::Handle;
-use seedbed_runtime::http::verdict::{Level, Verdict, listed};
-use seedbed_runtime::http::{BoxFuture, HostedNode};
+use seedbed_transport::host::Handle;
+use seedbed_transport::http::verdict::{Level, Verdict, listed};
+use seedbed_transport::http::{BoxFuture, HostedNode};
 
 use super::{Condition, condition};
 

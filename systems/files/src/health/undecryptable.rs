@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use seedbed_core_files::cipher::opens_envelope;
 use seedbed_core_files::{Answer, File, Listing, Query};
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 use tokio::sync::Semaphore;
 
 use crate::content::{Api, ask};

@@ -5,9 +5,8 @@ use std::fmt;
 use indicatif::HumanBytes;
 use seedbed_contract::policy::Identity;
 use seedbed_contract::settings::Value;
-use seedbed_core_files::__private::{Chunking, chunking, unique_bytes};
-use seedbed_core_files::{Census, NodeState};
-use seedbed_runtime::http::Problem;
+use seedbed_core_files::{Census, Chunking, NodeState};
+use seedbed_transport::http::Problem;
 use serde::{Deserialize, Serialize};
 
 use super::Condition;
@@ -37,10 +36,10 @@ pub const fn usage(condition: &Condition) -> &Usage {
 impl Usage {
     pub(super) async fn of(api: &Api, census: &Census) -> Result<Self, Problem> {
         let nodes = census.layout.nodes.values().filter(|known| known.state != NodeState::Out);
-        let policies = chunking(api.config());
+        let policies = api.config().chunking();
         Ok(Self {
             logical_bytes: census.bytes,
-            unique_bytes: api.inspect(unique_bytes).await?,
+            unique_bytes: api.inspect(seedbed_core_files::Files::unique_bytes).await?,
             stored_bytes: nodes.map(|known| known.holdings.bytes).sum(),
             chunker: policies.and_then(Chunking::chunker).map(in_words),
             deduplication: policies.and_then(Chunking::deduplication).map(|scope| scope.name.clone()),

@@ -5,7 +5,7 @@ use seedbed_contract::NodeId;
 use seedbed_contract::settings::Bytes;
 use seedbed_core_files::cipher::Purpose;
 use seedbed_core_files::{Answer, Assignment, Entry, FileError, Query};
-use seedbed_runtime::http::{Problem, rest};
+use seedbed_transport::http::{Problem, rest};
 use serde::Deserialize;
 use serde_json::json;
 

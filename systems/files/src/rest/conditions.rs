@@ -2,8 +2,8 @@
 
 use axum::http::StatusCode;
 use seedbed_core_files::{Condition, File};
-use seedbed_runtime::http::Problem;
-use seedbed_runtime::http::conditions::{ATTEMPTS_MAX, Conditions, Simple, Validators, contended};
+use seedbed_transport::http::Problem;
+use seedbed_transport::http::conditions::{ATTEMPTS_MAX, Conditions, Simple, Validators, contended};
 
 use super::{Api, download};
 

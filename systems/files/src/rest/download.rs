@@ -12,8 +12,8 @@ use data_encoding::BASE64URL_NOPAD;
 use seedbed_contract::users::Level;
 use seedbed_core_files::cipher::Purpose;
 use seedbed_core_files::{Answer, BUCKET_MAX, File, NAME_MAX, Part, Query, check_name};
-use seedbed_runtime::http::conditions::{self, Conditions, tag};
-use seedbed_runtime::http::{Caller, Problem, rest};
+use seedbed_transport::http::conditions::{self, Conditions, tag};
+use seedbed_transport::http::{Caller, Problem, rest};
 use serde::{Deserialize, Serialize};
 
 use super::conditions::validators;
@@ -78,7 +78,7 @@ pub(super) async fn link(
     let name = name?.0;
     let version = open(&api, &name).await?.0.version;
     let claim = Link { name, version, end: unix_seconds() + LINK_SECONDS, key: caller.key_id() };
-    let mut claim = postcard::to_allocvec(&claim).map_err(internal)?;
+    let mut claim = postcard::to_vec(&claim).map_err(internal)?;
     claim.extend(api.link_mark().into_iter().flatten());
     let link = BASE64URL_NOPAD.encode(&Key::of_cluster(&api)?.seal(Purpose::Link, claim)?);
     Ok(rest::json(

@@ -5,7 +5,7 @@
 
 use axum::http::StatusCode;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use seedbed_runtime::http::{Problem, rest};
+use seedbed_transport::http::{Problem, rest};
 
 use super::Api;
 use super::names::{LOOKUPS_AT_ONCE, first_files, stored};

@@ -6,7 +6,7 @@ use axum::extract::{RawQuery, State};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use seedbed_contract::NodeId;
 use seedbed_core_files::{Assignment, Census, File, Health, NodeState, StorageNode};
-use seedbed_runtime::http::{Problem, rest};
+use seedbed_transport::http::{Problem, rest};
 use serde::Serialize;
 use serde_json::{Value, json};
 

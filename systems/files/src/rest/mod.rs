@@ -21,8 +21,8 @@ use seedbed_core_log::{self as replication, GroupStatus};
 pub use self::download::read;
 pub use self::shares::{SHARE_HEADER, SHARE_SECRET};
 use crate::content::{Api, ask, compute, internal, refusal, unix_seconds};
-use seedbed_runtime::http::{Problem, Resources};
 use seedbed_system_log::voters::{self, Replicated};
+use seedbed_transport::http::{Problem, Resources};
 
 /// The header with the BLAKE3 hash of a whole file, in hexadecimal digits.
 pub const CHECKSUM: &str = "x-checksum-blake3";

@@ -9,8 +9,8 @@ use seedbed_core_files::{
     Answer, Command, Condition, Entry, File, FileError, Listing, Metadata, ObjectEntry, ObjectError, Query,
     Reply, check_name,
 };
-use seedbed_runtime::http::conditions::Conditions;
-use seedbed_runtime::http::{Caller, Problem, rest};
+use seedbed_transport::http::conditions::Conditions;
+use seedbed_transport::http::{Caller, Problem, rest};
 use serde_json::{Value, json};
 
 use super::conditions::write_if;
@@ -101,7 +101,7 @@ pub(super) async fn change(api: &Api, entry: impl Into<Command>) -> Answered {
 
 /// The same with one effect, however often the client repeats it under an `Idempotency-Key`.
 async fn change_once(api: &Api, entry: Entry, headers: &HeaderMap) -> Answered {
-    let hash = |key| blake3::hash(&postcard::to_allocvec(&(key, &entry)).unwrap_or_default());
+    let hash = |key| blake3::hash(&postcard::to_vec(&(key, &entry)).unwrap_or_default());
     let key =
         rest::request_key(headers)?.map(|key| u64::from_le_bytes(hash(key).as_bytes().as_chunks().0[0]));
     change(api, Command::Log(seedbed_core_log::Command::Change { entry: entry.into(), key })).await

@@ -1,12 +1,12 @@
 //! The operations on files, and their description.
 
 use axum::routing::{delete, get, post, put};
-use seedbed_runtime::http::rest::schema::{
+use seedbed_system_log::voters;
+use seedbed_transport::http::rest::schema::{
     self, Schemas, boolean, list, natural, nullable, object, reference, text,
 };
-use seedbed_runtime::http::rest::{NO_REPLY, NODE_DOWN};
-use seedbed_runtime::http::{Answer, Body, Operation, Parameter, Place, Route, Scope};
-use seedbed_system_log::voters;
+use seedbed_transport::http::rest::{NO_REPLY, NODE_DOWN};
+use seedbed_transport::http::{Answer, Body, Operation, Parameter, Place, Route, Scope};
 
 use super::{Api, CHECKSUM, SHARE_HEADER, admin, download, health, names, shares, upload};
 use crate::VOTERS;

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use seedbed_contract::users::{Level, User};
 use seedbed_core_files::{Share, Viewer};
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 use serde::Serialize;
 
 use super::Api;

@@ -9,8 +9,7 @@ use axum::response::IntoResponse;
 use data_encoding::HEXLOWER;
 use seedbed_contract::users::{Level, User};
 use seedbed_core_files::{Answer, Entry, FileError, Query, Share, VIEWS_MAX, Viewer};
-use seedbed_runtime::__private::clocks;
-use seedbed_runtime::http::{Caller, Problem, rest};
+use seedbed_transport::http::{Caller, Problem, rest};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -48,7 +47,7 @@ fn number(id: &str) -> Result<u64, Problem> {
 
 /// The time by most clocks of the cluster.
 fn agreed_seconds(api: &Api) -> Option<u64> {
-    Some(clocks(api).agreed()?.duration_since(UNIX_EPOCH).ok()?.as_secs())
+    Some(api.clocks().agreed()?.duration_since(UNIX_EPOCH).ok()?.as_secs())
 }
 
 async fn find(api: &Api, id: u64) -> Result<Option<Found>, Problem> {

@@ -119,7 +119,7 @@ impl Description {
 
     /// The description for the catalogue, with the present time.
     pub(super) fn seal(&self, api: &Api, size: u64) -> Result<Metadata> {
-        let attributes = postcard::to_allocvec(&Stored::First(self.attributes.clone())).map_err(internal)?;
+        let attributes = postcard::to_vec(&Stored::First(self.attributes.clone())).map_err(internal)?;
         let envelope =
             Envelope { key: self.key, checksum: self.blake3, attributes: attributes.into() }.seal(api)?;
         Ok(Metadata { size, modified: unix_seconds(), media_type: self.media_type.clone(), envelope })

@@ -11,7 +11,7 @@ use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use futures_util::StreamExt;
 use md5::{Digest, Md5};
 use ring::digest::{Context, SHA256};
-use seedbed_runtime::__private::{is_too_slow, paced};
+use seedbed_transport::http::pace::{is_too_slow, paced};
 
 use super::Result;
 use super::auth::ChunkSigner;

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use seedbed_contract::users::Level;
 use seedbed_core_files::{Condition, ObjectEntry};
-use seedbed_runtime::http::rest;
+use seedbed_transport::http::rest;
 
 use super::attributes::{Attributes, Description, Object};
 use super::checksum::Algorithm;

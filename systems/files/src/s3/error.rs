@@ -3,9 +3,8 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 use seedbed_contract::refusal::Refusal;
-use seedbed_core_files::__private::ChunkingError;
-use seedbed_core_files::{FileError, ObjectError};
-use seedbed_runtime::http::Problem;
+use seedbed_core_files::{ChunkingError, FileError, ObjectError};
+use seedbed_transport::http::Problem;
 
 use super::xml::Xml;
 use crate::content::TransferError;

@@ -9,7 +9,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use seedbed_contract::users::Level;
 use seedbed_core_files::{FirstSegment, PlacedSegment};
-use seedbed_runtime::http::rest;
+use seedbed_transport::http::rest;
 
 use super::attributes::{Object, set};
 use super::checksum::Kind;

@@ -36,8 +36,8 @@ use axum::response::Response;
 use seedbed_contract::users::{Credential, Grant, Level, Names};
 use seedbed_core_files::{Answer, Command, Files, NAME, Reply};
 use seedbed_real::deploy::Site;
-use seedbed_runtime::__private::Admission;
-use seedbed_runtime::http::{ApiState, AuditRecord, Connection, Inside, Problem};
+use seedbed_transport::http::admission::Admission;
+use seedbed_transport::http::{ApiState, AuditRecord, Connection, Inside, Problem};
 
 use self::auth::Signer;
 use self::body::Payload;

@@ -5,7 +5,7 @@ use std::str::FromStr;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Uri};
 use percent_encoding::percent_decode_str;
 use seedbed_core_files::KEY_MAX;
-use seedbed_runtime::http::rest::excerpt;
+use seedbed_transport::http::rest::excerpt;
 
 use super::Result;
 use super::auth::is_part_of_signature;

@@ -4,7 +4,7 @@
 //! believes that it has got a lock, an ACL or a kind of encryption that does not exist.
 
 use axum::http::Method;
-use seedbed_runtime::http::rest::excerpt;
+use seedbed_transport::http::rest::excerpt;
 
 use super::Result;
 use super::checksum::Algorithm;

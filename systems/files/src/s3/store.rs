@@ -3,9 +3,8 @@
 use bytes::Bytes;
 use seedbed_contract::Blob;
 use seedbed_contract::users::Level;
-use seedbed_core_files::__private::{Position, chunking};
 use seedbed_core_files::cipher::{OVERHEAD, Purpose};
-use seedbed_core_files::{Answer, CHUNK, Command, Condition, Entry, ObjectAnswer, ObjectEntry};
+use seedbed_core_files::{Answer, CHUNK, Command, Condition, Entry, ObjectAnswer, ObjectEntry, Position};
 
 use super::attributes::{Description, ObjectChecksum};
 use super::body::{Digests, Hashers, Payload};
@@ -205,7 +204,7 @@ enum Parts {
 
 impl Parts {
     fn new(call: &Call, key: Key, upload: u64) -> Result<Self> {
-        let Some(chunking) = chunking(call.api().config()) else {
+        let Some(chunking) = call.api().config().chunking() else {
             return Ok(Self::Aligned { appender: Appender::new(call.api()), key, upload, next: 0 });
         };
         let name = &call.head.name();
@@ -268,7 +267,7 @@ async fn put_piece(
     description.key = key;
     let metadata = description.seal(call.api(), size as u64)?;
     let put = |inline| Entry::Object(ObjectEntry::Put { name, condition, metadata, inline, chunk: None });
-    let has_policies = chunking(call.api().config()).is_some();
+    let has_policies = call.api().config().chunking().is_some();
     let inline_max = if has_policies { seedbed_core_files::INLINE_MAX } else { INLINE_MAX };
     let command = match blob.bytes().filter(|_| size <= inline_max) {
         Some(sealed) => put(Bytes::copy_from_slice(sealed)).into(),

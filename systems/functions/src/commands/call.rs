@@ -10,7 +10,7 @@ use seedbed_core_functions::BYTES_MAX;
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Client, Endpoint};
 use seedbed_real::commands::{Done, Verdict};
-use seedbed_runtime::http::rest::escaped;
+use seedbed_transport::http::rest::escaped;
 
 use crate::rest::{pictures, sealed};
 

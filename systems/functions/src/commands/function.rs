@@ -9,7 +9,7 @@ use seedbed_real::commands::client::Endpoint;
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::status::listed;
 use seedbed_real::commands::{Done, Verdict, print};
-use seedbed_runtime::http::rest::escaped;
+use seedbed_transport::http::rest::escaped;
 
 /// Manage the functions that `seedbed call` runs.
 #[derive(Args, Debug)]

@@ -11,10 +11,10 @@ use seedbed_core_functions::{
 };
 use seedbed_core_log::{self as replication, GroupStatus, Outcome};
 use seedbed_core_tasks::call::MODULE_BYTES_MAX;
-use seedbed_runtime::http::{ApiState, Caller, Problem, rest};
-use seedbed_system_log::__private::ask_log;
+use seedbed_system_log::ask_log;
 use seedbed_system_log::voters::{self, Replicated};
 use seedbed_system_tasks::compute;
+use seedbed_transport::http::{ApiState, Caller, Problem, rest};
 use serde_json::{Value, json};
 
 type Api = State<ApiState<FunctionNode>>;

@@ -10,9 +10,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use seedbed_contract::Blob;
 use seedbed_core_functions::{BYTES_MAX, FunctionNode, Job, JobOutcome};
-use seedbed_runtime::host;
-use seedbed_runtime::http::Resources;
 use seedbed_system_tasks::compute;
+use seedbed_transport::host;
+use seedbed_transport::http::Resources;
 
 /// Maximum number of characters of a function's message that its caller gets.
 const MESSAGE_MAX: usize = 1000;

@@ -3,10 +3,10 @@
 use axum::routing::{delete, get, post, put};
 use seedbed_core_functions::{BYTES_MAX, FunctionNode};
 use seedbed_core_tasks::call::MODULE_BYTES_MAX;
-use seedbed_runtime::http::rest::schema::{boolean, natural, text};
-use seedbed_runtime::http::rest::{NO_REPLY, NODE_DOWN};
-use seedbed_runtime::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Scope};
 use seedbed_system_log::voters;
+use seedbed_transport::http::rest::schema::{boolean, natural, text};
+use seedbed_transport::http::rest::{NO_REPLY, NODE_DOWN};
+use seedbed_transport::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Scope};
 
 use super::handlers;
 use crate::VOTERS;

@@ -15,7 +15,7 @@ use seedbed_real::commands::client::{Endpoints, plain};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::sse::{self, Message};
 use seedbed_real::commands::{Done, Verdict, print};
-use seedbed_runtime::http::rest::escaped;
+use seedbed_transport::http::rest::escaped;
 use serde_json::Value;
 
 /// Read, write, watch and lock keys of a replicated store.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seedbed_runtime::clock::since_boot;
+use seedbed_transport::clock::since_boot;
 use serde::{Deserialize, Serialize};
 
 /// The time that a renewal should have at least: enough for the store to elect a leader, also after a split vote.

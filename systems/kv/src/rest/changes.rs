@@ -9,7 +9,7 @@ use axum::response::sse;
 use futures_util::stream;
 use seedbed_contract::users::{Level, Names};
 use seedbed_core_kv::{Answer, Change, Kv, Query};
-use seedbed_runtime::http::{ApiState, Caller, Problem, rest};
+use seedbed_transport::http::{ApiState, Caller, Problem, rest};
 use serde_json::{Value, json};
 
 use super::handlers::{self, Answered};

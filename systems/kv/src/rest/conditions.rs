@@ -1,8 +1,8 @@
 //! Conditional writes of keys. The entity tag of a key is its version, and a key has no time of modification.
 
 use seedbed_core_kv::Answer;
-use seedbed_runtime::http::Problem;
-use seedbed_runtime::http::conditions::{ATTEMPTS_MAX, Conditions, Simple, Validators, contended};
+use seedbed_transport::http::Problem;
+use seedbed_transport::http::conditions::{ATTEMPTS_MAX, Conditions, Simple, Validators, contended};
 
 /// The version of a key that does not exist.
 const ABSENT: u64 = 0;

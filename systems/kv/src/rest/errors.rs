@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 use seedbed_core_kv::{Answer, Limit};
 use seedbed_core_log::Outcome;
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 
 /// The answer of the store, with the index of the log at which it is true.
 pub(super) fn done(outcome: Outcome<Answer>) -> Result<(u64, Answer), Problem> {

@@ -11,9 +11,9 @@ use seedbed_contract::Duration;
 use seedbed_contract::users::Level;
 use seedbed_core_kv::{Answer, Entry, Item, Kv, LIST_MAX, Query, VALUE_MAX};
 use seedbed_core_log::Command;
-use seedbed_runtime::http::conditions::{self, Conditions, Reading, Validators};
-use seedbed_runtime::http::{ApiState, Caller, Problem, rest};
-use seedbed_system_log::__private::ask_log;
+use seedbed_system_log::ask_log;
+use seedbed_transport::http::conditions::{self, Conditions, Reading, Validators};
+use seedbed_transport::http::{ApiState, Caller, Problem, rest};
 use serde_json::{Value, json};
 
 use super::conditions::write_if;

@@ -10,7 +10,7 @@ mod handlers;
 mod routes;
 
 use seedbed_core_kv::Kv;
-use seedbed_runtime::http::Resources;
+use seedbed_transport::http::Resources;
 
 /// The REST resources of nodes that replicate keys and values.
 #[must_use]

@@ -2,10 +2,12 @@
 
 use axum::routing::{delete, get, post, put};
 use seedbed_core_kv::{KEY_MAX, Kv, LIST_MAX, VALUE_MAX};
-use seedbed_runtime::http::rest::schema::{self, Schemas, described, list, natural, nullable, object, text};
-use seedbed_runtime::http::rest::{DISK_FULL, NO_REPLY, NODE_DOWN};
-use seedbed_runtime::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Scope};
 use seedbed_system_log::voters;
+use seedbed_transport::http::rest::schema::{
+    self, Schemas, described, list, natural, nullable, object, text,
+};
+use seedbed_transport::http::rest::{DISK_FULL, NO_REPLY, NODE_DOWN};
+use seedbed_transport::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Scope};
 use serde_json::{Value, json};
 
 use super::{changes, handlers};

@@ -6,16 +6,16 @@ use std::path::Path;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use seedbed_contract::encoded::EncodeError;
 use seedbed_contract::{Machine, NodeId, Subject, Tag};
 use seedbed_core_elections::raft::Position;
-use seedbed_core_log::__private::received_snapshot_bytes;
 use seedbed_core_log::{EmbedsLog, Group, MachineSubject, Record, Snapshot, StoredLog};
 use seedbed_real::Registration;
 use seedbed_real::deploy::{FormatError, StoredService, StoredVoters};
-use seedbed_runner::run::Registry;
-use seedbed_runtime::host::JobRunner;
-use seedbed_runtime::http::{HostedNode, Resources, Route};
-use seedbed_runtime::store::StoreError;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::host::JobRunner;
+use seedbed_transport::http::{HostedNode, Resources, Route};
+use seedbed_transport::store::StoreError;
 
 use super::{Encoded, LogSummary, LogView, PageLoader, Pages, Records, ReplicatedLog, Settings, TypedLog};
 use crate::stored::stored_voters;
@@ -130,7 +130,7 @@ impl<P: Subject, M: Machine> TypedLog for LogAccess<P, M> {
                 committed: group.committed(),
                 last: group.last_position(),
                 is_full: group.is_full(),
-                received: received_snapshot_bytes(group),
+                received: group.received_snapshot_bytes(),
             })
         };
         Box::pin(async move { service.handle::<P>()?.inspect(look).await? })
@@ -148,7 +148,7 @@ impl<P: Subject, M: Machine> TypedLog for LogAccess<P, M> {
         Box::pin(async move { service.handle::<P>()?.inspect(look).await? })
     }
 
-    fn encode(&self, tag: Tag, record: Record<()>) -> postcard::Result<Encoded> {
+    fn encode(&self, tag: Tag, record: Record<()>) -> Result<Encoded, EncodeError> {
         let record = match record {
             Record::Vote(vote) => Record::Vote(vote),
             Record::Page { generation, bytes } => Record::Page { generation, bytes },
@@ -157,9 +157,11 @@ impl<P: Subject, M: Machine> TypedLog for LogAccess<P, M> {
             }
             Record::Diverged { index } => Record::Diverged { index },
             Record::Superfluous { generation } => Record::Superfluous { generation },
-            Record::Entries { .. } => return Err(postcard::Error::SerdeSerCustom),
+            Record::Entries { .. } => {
+                return Err(serde::ser::Error::custom("entries have a type of their own"));
+            }
         };
-        Ok(Encoded { tag: Tag(self.last_tag.0 + tag.0), bytes: postcard::to_allocvec(&(self.wrap)(record))? })
+        Ok(Encoded { tag: Tag(self.last_tag.0 + tag.0), bytes: postcard::to_vec(&(self.wrap)(record))? })
     }
 
     fn page_loader(&self, settings: Settings<'_>) -> Result<PageLoader, String> {

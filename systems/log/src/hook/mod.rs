@@ -12,15 +12,16 @@ use std::path::Path;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use seedbed_contract::encoded::EncodeError;
 use seedbed_contract::{Machine, NodeId, Tag};
 use seedbed_core_elections::raft::Position;
 use seedbed_core_log::{Ancestry, Record, Snapshot};
 use seedbed_real::deploy::{
     FormatError, LogHook, NodeFile, NodePlan, Operations, StoredService, StoredVoters,
 };
-use seedbed_runner::run::Registry;
-use seedbed_runtime::http::HostedNode;
-use seedbed_runtime::store::StoreError;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::http::HostedNode;
+use seedbed_transport::store::StoreError;
 use serde::{Deserialize, Serialize};
 
 pub use self::access::LogAccess;
@@ -123,7 +124,7 @@ trait TypedLog: RefUnwindSafe + Send + Sync {
     fn view<'a>(&self, service: &'a HostedNode) -> BoxFuture<'a, Option<LogView>>;
     fn pages<'a>(&self, service: &'a HostedNode, after: Position) -> BoxFuture<'a, Option<Pages>>;
     fn pages_at_end<'a>(&self, service: &'a HostedNode) -> BoxFuture<'a, Option<Pages>>;
-    fn encode(&self, tag: Tag, record: Record<()>) -> postcard::Result<Encoded>;
+    fn encode(&self, tag: Tag, record: Record<()>) -> Result<Encoded, EncodeError>;
     fn page_loader(&self, settings: Settings<'_>) -> Result<PageLoader, String>;
     fn stored_voters(&self, stored: &StoredService) -> Result<Option<StoredVoters>, StoreError>;
     fn check_format(&self, folder: &Path, protocol: &str) -> Result<(), FormatError>;
@@ -170,11 +171,11 @@ impl ReplicatedLog {
         self.typed.pages_at_end(service)
     }
 
-    /// Encodes one of the [`founding_records`](seedbed_core_log::founding_records) for the protocol's store.
+    /// Encodes one of the [founding records](seedbed_core_log::Record::founding_vote) for the protocol's store.
     ///
     /// # Errors
     /// If the record holds entries, or cannot be encoded.
-    pub fn encode(&self, tag: Tag, record: Record<()>) -> postcard::Result<Encoded> {
+    pub fn encode(&self, tag: Tag, record: Record<()>) -> Result<Encoded, EncodeError> {
         self.typed.encode(tag, record)
     }
 

@@ -1,9 +1,7 @@
 //! The simulator's event loop for the scheduler. It has a crate of its own, so that only it needs full optimisation.
 
-#[doc(hidden)]
-pub mod __private {
-    use seedbed_core_tasks::cluster::Cluster;
-    use seedbed_runner::__private::EventLoop;
+use seedbed_core_tasks::cluster::Cluster;
+use seedbed_runner::execution::event_loop::EventLoop;
 
-    pub static CLUSTER: EventLoop<Cluster> = EventLoop::COMPILED_HERE;
-}
+/// The compiled loop. A crate that names this one uses it in place of a copy of its own.
+pub static CLUSTER: EventLoop<Cluster> = EventLoop::COMPILED_HERE;

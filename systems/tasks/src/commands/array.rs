@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, bail, ensure};
-use seedbed_core_tasks::__private::{TEXT_FORM, is_text, is_value};
+use seedbed_core_tasks::program::{TEXT_FORM, is_text, is_value};
 use seedbed_real::commands::client::plain;
-use seedbed_runtime::http::rest::excerpt;
+use seedbed_transport::http::rest::excerpt;
 
 use crate::rest::SUBMITTED_MAX;
 

@@ -6,7 +6,7 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use seedbed_real::commands::client::{ClientError, plain};
 use seedbed_real::commands::nodes::Nodes;
-use seedbed_runtime::http::rest::excerpt;
+use seedbed_transport::http::rest::excerpt;
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use seedbed_contract::NodeId;
-use seedbed_core_tasks::__private::{LACKS_PREFIX, TAG_PREFIX};
+use seedbed_core_tasks::program::{LACKS_PREFIX, TAG_PREFIX};
 use seedbed_real::commands::client::{plain, words};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};

@@ -8,8 +8,8 @@ use anyhow::{Context, ensure};
 use clap::{ArgGroup, Args};
 use data_encoding::BASE64;
 use seedbed_contract::settings::nearest;
-use seedbed_core_tasks::__private::{LACKS_PREFIX, TAG_PREFIX, values_tag};
 use seedbed_core_tasks::call::{ARGUMENT_BYTES_MAX, Service};
+use seedbed_core_tasks::program::{LACKS_PREFIX, TAG_PREFIX, values_tag};
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::plain;
 use seedbed_real::commands::nodes::{Nodes, random};
@@ -28,7 +28,7 @@ const LINE_IN_NAME_MAX: usize = 255;
 
 #[derive(Args, Debug)]
 #[command(
-    group(ArgGroup::new("what").required(true).args(["service", "file", "workflow"])),
+    group(ArgGroup::new("what").required(true).args(["program", "file", "workflow"])),
     after_help = "Examples:
   seedbed task submit --program sha256 --argument 'some text' --wait
   seedbed task submit --program primes --argument '1000 2000' --overlap 3 --validation quorum
@@ -76,72 +76,72 @@ pub(super) struct Submit {
 #[derive(Args, Debug)]
 struct One {
     /// The program that computes the task: stand-in, sha256, primes, wasm, or one that workers list in their `programs.toml`.
-    #[arg(long = "program", alias = "service", value_name = "PROGRAM")]
-    service: Option<String>,
+    #[arg(long, value_name = "PROGRAM")]
+    program: Option<String>,
     /// Argument for a built-in program, or standard input for a listed one.
-    #[arg(long, value_name = "TEXT", requires = "service", allow_hyphen_values = true)]
+    #[arg(long, value_name = "TEXT", requires = "program", allow_hyphen_values = true)]
     argument: Option<String>,
     /// A file with the argument or standard input, or `-` to pass on standard input.
-    #[arg(long, value_name = "FILE", requires = "service", conflicts_with = "argument")]
+    #[arg(long, value_name = "FILE", requires = "program", conflicts_with = "argument")]
     stdin: Option<PathBuf>,
     /// The text for `{NAME}` in the command of a listed program. Repeat the option for more values.
-    #[arg(long = "value", value_name = "NAME=TEXT", requires = "service")]
+    #[arg(long = "value", value_name = "NAME=TEXT", requires = "program")]
     values: Vec<String>,
     /// Submit a task for each number of ranges such as 1-100, 0-90:10 or 1,4,7-9. The number is its value `index`.
-    #[arg(long, value_name = "RANGES", requires = "service")]
+    #[arg(long, value_name = "RANGES", requires = "program")]
     array: Option<String>,
     /// Submit a task for each line of a file, or of standard input with `-`. The line is its value `line`, and the line's
     /// number its `index`.
-    #[arg(long, value_name = "FILE", requires = "service", conflicts_with = "array")]
+    #[arg(long, value_name = "FILE", requires = "program", conflicts_with = "array")]
     each_line: Option<PathBuf>,
     /// With the program `wasm`: the ID of the module to run, as printed by `seedbed task module`.
-    #[arg(long, value_name = "ID", requires = "service")]
+    #[arg(long, value_name = "ID", requires = "program")]
     module: Option<String>,
     /// Name of the task.
-    #[arg(long, requires = "service")]
+    #[arg(long, requires = "program")]
     name: Option<String>,
     /// CPU time that the task needs on a core of speed 1, such as 3s.
-    #[arg(long, value_name = "TIME", requires = "service")]
+    #[arg(long, value_name = "TIME", requires = "program")]
     work: Option<String>,
     /// Maximum running time, such as 10s. A task that takes longer fails.
-    #[arg(long, value_name = "TIME", requires = "service")]
+    #[arg(long, value_name = "TIME", requires = "program")]
     time: Option<String>,
     /// Maximum memory of a WebAssembly module, such as 64MiB.
-    #[arg(long, value_name = "SIZE", requires = "service")]
+    #[arg(long, value_name = "SIZE", requires = "program")]
     memory: Option<String>,
     /// Maximum number of instructions of a WebAssembly module.
-    #[arg(long, value_name = "NUMBER", requires = "service")]
+    #[arg(long, value_name = "NUMBER", requires = "program")]
     fuel: Option<u64>,
     /// Maximum size of the answer, such as 4KiB.
-    #[arg(long, value_name = "SIZE", requires = "service")]
+    #[arg(long, value_name = "SIZE", requires = "program")]
     output: Option<String>,
     /// Number of cores that the task occupies at its worker.
-    #[arg(long, value_name = "NUMBER", requires = "service")]
+    #[arg(long, value_name = "NUMBER", requires = "program")]
     cores: Option<u32>,
     /// Memory that the task occupies at its worker, such as 1GiB.
-    #[arg(long, value_name = "SIZE", requires = "service")]
+    #[arg(long, value_name = "SIZE", requires = "program")]
     ram: Option<String>,
     /// A tag that the worker must have. Repeat the option for more tags.
-    #[arg(long = "tag", value_name = "TAG", requires = "service")]
+    #[arg(long = "tag", value_name = "TAG", requires = "program")]
     tags: Vec<String>,
     /// Policy by which the hub accepts an answer. Default: the policy of the cluster, and `none` for a listed program.
-    #[arg(long, value_name = "POLICY", requires = "service")]
+    #[arg(long, value_name = "POLICY", requires = "program")]
     validation: Option<String>,
     /// Number of workers that compute the task.
-    #[arg(long, value_name = "NUMBER", requires = "service")]
+    #[arg(long, value_name = "NUMBER", requires = "program")]
     overlap: Option<u32>,
     /// Priority of the task. Higher numbers run first.
-    #[arg(long, value_name = "NUMBER", requires = "service")]
+    #[arg(long, value_name = "NUMBER", requires = "program")]
     priority: Option<u32>,
     /// Number of retries after a failed attempt.
-    #[arg(long, value_name = "NUMBER", requires = "service")]
+    #[arg(long, value_name = "NUMBER", requires = "program")]
     retries: Option<u32>,
 }
 
 impl One {
     /// The name of the program, unless it is built in.
     fn listed(&self) -> Option<&str> {
-        self.service.as_deref().filter(|name| Service::ALL.iter().all(|service| service.name() != *name))
+        self.program.as_deref().filter(|name| Service::ALL.iter().all(|service| service.name() != *name))
     }
 
     /// The task, or those of an array. `has_kinds` says whether a worker declares kinds of values for the program.
@@ -188,7 +188,7 @@ impl One {
         let keys = [
             (
                 if self.listed().is_some() { "program" } else { "service" },
-                self.service.clone().map(Value::from),
+                self.program.clone().map(Value::from),
             ),
             ("argument", self.argument.clone().map(Value::from)),
             ("module", self.module.clone().map(Value::from)),

@@ -5,7 +5,7 @@ use std::io::{IsTerminal, Write, stderr, stdout};
 use std::ops::RangeInclusive;
 
 use rustix::fs::fstat;
-use seedbed_real::__private::Backoff;
+use seedbed_real::commands::Backoff;
 use seedbed_real::commands::client::{ClientError, plain};
 use seedbed_real::commands::nodes::Nodes;
 use seedbed_real::commands::{Done, Verdict, print};

@@ -1,4 +1,4 @@
-//! The programs that compute: what a task's [`Call`] comes to, within its limits.
+//! The programs that compute: what a task's [`ServiceCall`] comes to, within its limits.
 //!
 //! The same call has the same answer on every machine, byte for byte, so that answers can be compared. Failures are
 //! the same, too, except that a slower machine may run out of time and a smaller one out of memory.
@@ -71,7 +71,7 @@ mod wasm;
 use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 use seedbed_contract::{Blob, BlobId, Duration, Store};
-use seedbed_core_tasks::call::{Call, Limits, Service, stand_in};
+use seedbed_core_tasks::call::{Limits, Service, ServiceCall, stand_in};
 
 pub use error::ComputeError;
 pub use modules::MODULES_KEPT;
@@ -87,12 +87,12 @@ use deadline::Deadline;
 ///
 /// # Errors
 /// Why there is no answer.
-pub fn compute(call: &Call, work: Duration, module: Option<&[u8]>) -> Result<Vec<u8>, ComputeError> {
+pub fn compute(call: &ServiceCall, work: Duration, module: Option<&[u8]>) -> Result<Vec<u8>, ComputeError> {
     compute_until(call, work, module, Deadline::after(call.limits.time))
 }
 
 fn compute_until(
-    call: &Call,
+    call: &ServiceCall,
     work: Duration,
     module: Option<&[u8]>,
     deadline: Deadline<'_>,
@@ -120,12 +120,12 @@ fn compute_until(
 }
 
 /// As [`compute`], with the module from a node's blobs, where it is looked for only if it is not compiled yet: for
-/// [job runner of a host](seedbed_runtime::host::JobRunner). It ends early once the job is
+/// [job runner of a host](seedbed_transport::host::JobRunner). It ends early once the job is
 /// [cancelled](Store::is_cancelled).
 ///
 /// # Errors
 /// Why there is no answer.
-pub fn perform(call: &Call, work: Duration, blobs: &dyn Store) -> Result<Vec<u8>, ComputeError> {
+pub fn perform(call: &ServiceCall, work: Duration, blobs: &dyn Store) -> Result<Vec<u8>, ComputeError> {
     let is_cancelled = || blobs.is_cancelled();
     let deadline = Deadline::after(call.limits.time).unless(&is_cancelled);
     match (compute_until(call, work, None, deadline.clone()), call.module) {

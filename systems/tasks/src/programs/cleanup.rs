@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use seedbed_contract::Duration;
-use seedbed_real::__private::{CLEANUPS, is_asked_to_stop};
-use seedbed_runtime::__private::{create_folder, note_background_error, replace_file};
+use seedbed_real::deploy::{CLEANUPS, is_asked_to_stop};
+use seedbed_transport::background_errors::note_background_error;
+use seedbed_transport::durable::{create_folder, replace_file};
 use serde::{Deserialize, Serialize};
 
 use super::LOOK;

@@ -17,7 +17,7 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use rustix::process::geteuid;
 use seedbed_core_tasks::hub::CopyId;
 use seedbed_real::commands::nodes::random;
-use seedbed_runtime::__private::note_background_error;
+use seedbed_transport::background_errors::note_background_error;
 
 /// Maximum number of logs that a worker keeps. It keeps as many empty ones, so quiet runs do not push out the log of a failure.
 pub(super) const LOGS_MAX: usize = 1_000;

@@ -6,11 +6,10 @@ use std::pin::Pin;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use seedbed_core_tasks::__private::{AFTER_SHUTDOWN, WORKER_TAGS_MAX, drain_command};
-use seedbed_core_tasks::cluster::{Cluster, Parameters, Reply};
+use seedbed_core_tasks::cluster::{Cluster, Command, Parameters, Reply};
 use seedbed_real::deploy::Site;
-use seedbed_runtime::__private::note_background_error;
-use seedbed_runtime::host::Handle;
+use seedbed_transport::background_errors::note_background_error;
+use seedbed_transport::host::Handle;
 
 use super::LOOK;
 use super::cleanup::Cleanup;
@@ -73,7 +72,7 @@ pub(super) fn drain(site: Site, root: PathBuf) -> Pin<Box<dyn Future<Output = ()
 async fn ask_to_drain(handle: Handle<Cluster>) {
     let confirmed = async {
         // A command has less time than a `grace` may take.
-        while !matches!(handle.command(drain_command()).await, Ok(Reply::Cancelled)) {
+        while !matches!(handle.command(Command::Drain).await, Ok(Reply::Cancelled)) {
             tokio::time::sleep(10 * LOOK).await;
         }
     };
@@ -86,11 +85,7 @@ async fn ask_to_drain(handle: Handle<Cluster>) {
 /// Lets the worker tell the hub if its last life has stopped in order.
 pub(super) fn recall(parameters: &mut Parameters, root: &Path) {
     if root.join(STOPPED).exists() {
-        for worker in parameters.worker.iter_mut().filter(|worker| worker.tags.len() < WORKER_TAGS_MAX) {
-            worker.tags.push(AFTER_SHUTDOWN.into());
-            worker.tags.sort();
-            worker.tags.dedup();
-        }
+        parameters.note_orderly_stop();
     }
 }
 

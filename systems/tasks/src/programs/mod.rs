@@ -22,19 +22,19 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use seedbed_contract::settings::{Problem, Problems, Span};
 use seedbed_contract::{Duration, NodeId, Store};
-use seedbed_core_tasks::__private::{
-    IDEMPOTENT_PREFIX, LACKS_PREFIX, NAME_FORM, ProgramCall, TAG_PREFIX, VALUES_MAX, awaits_end,
-    failed_start, failure, is_name, refusal, tag, values_tag,
-};
-use seedbed_core_tasks::call::Service;
+use seedbed_core_tasks::call::{Call, Service};
 use seedbed_core_tasks::cluster::{Cluster, Job, JobOutcome, Parameters};
 use seedbed_core_tasks::hub::{CopyId, TAGS_MAX};
-use seedbed_real::__private::{
+use seedbed_core_tasks::program::{
+    IDEMPOTENT_PREFIX, LACKS_PREFIX, NAME_FORM, ProgramCall, TAG_PREFIX, VALUES_MAX, failed_start, failure,
+    is_name, refusal, tag, values_tag,
+};
+use seedbed_real::deploy::{
     JobNeeds, LifeHooks, LocalPrograms, Program, ProgramHooks, ProgramJobs, ProgramList, ValueKind,
     is_asked_to_stop,
 };
-use seedbed_runtime::__private::note_background_error;
-use seedbed_runtime::host::JobRunner;
+use seedbed_transport::background_errors::note_background_error;
+use seedbed_transport::host::JobRunner;
 
 use folders::Folders;
 pub(crate) use folders::log_path;
@@ -82,16 +82,15 @@ fn offer(parameters: &mut Parameters, local: LocalPrograms) -> Result<ProgramJob
         }
     }
     let others = crate::rest::services();
-    let jobs =
-        JobRunner::none().with("perform", move |config, job: &Job, store| match ProgramCall::of(&job.call) {
-            Some(call) => {
-                let answer = programs.run(job, &call, store);
-                // The signal may have reached the program, too, so its exit code says nothing.
-                (!is_asked_to_stop()).then_some(answer)
-            }
-            None if awaits_end(&job.call) => Some(programs.await_end(job.copy, store)),
-            None => others.perform(config, job, store),
-        });
+    let jobs = JobRunner::none().with("perform", move |config, job: &Job, store| match &*job.call {
+        Call::Program(call, _) => {
+            let answer = programs.run(job, call, store);
+            // The signal may have reached the program, too, so its exit code says nothing.
+            (!is_asked_to_stop()).then_some(answer)
+        }
+        Call::EndOfRun => Some(programs.await_end(job.copy, store)),
+        Call::Service(_) => others.perform(config, job, store),
+    });
     Ok(ProgramJobs { jobs, needs: job_needs(parameters, list) })
 }
 
@@ -226,7 +225,7 @@ impl Programs {
         // A file system without locks only costs the wait after a restart.
         let _ = lock.try_lock_shared();
         let blanks = Blanks { values: &call.values, run: &folders.run, folder: &folders.work };
-        let output_max = program.output.min(job.call.limits.output).0 as usize;
+        let output_max = program.output.min(job.call.limits().output).0 as usize;
         let launch = Launch {
             command: listed.command.fill(&blanks)?,
             cleanup: listed.cleanup.as_ref().map(|cleanup| cleanup.fill(&blanks)).transpose()?,
@@ -238,7 +237,7 @@ impl Programs {
             root: &self.folders.root,
             input: call.input.clone(),
             output_max: program.answer.then_some(output_max),
-            time: program.time.min(job.call.limits.time),
+            time: program.time.min(job.call.limits().time),
             grace: program.grace,
         };
         let ran = launch.run(&|| store.is_cancelled())?;

@@ -5,7 +5,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use rustix::fs::{Access, access};
-use seedbed_real::__private::{Program, ValueKind};
+use seedbed_real::deploy::{Program, ValueKind};
 
 use super::guardian::PATH;
 use super::scripts::has_name;

@@ -5,8 +5,8 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use seedbed_contract::settings::{Problem, Span, Spanned};
-use seedbed_core_tasks::__private::{is_name, is_value};
-use seedbed_real::__private::ValueKind;
+use seedbed_core_tasks::program::{is_name, is_value};
+use seedbed_real::deploy::ValueKind;
 
 use super::Failure;
 use super::scripts::code_words;

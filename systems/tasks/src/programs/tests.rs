@@ -6,8 +6,8 @@ use std::sync::Arc;
 use seedbed_contract::{Blob, BlobId};
 use seedbed_core_tasks::call::Limits;
 use seedbed_core_tasks::hub::CopyId;
+use seedbed_runner::common::scratch::Scratch;
 use seedbed_runner::format::Document;
-use seedbed_runner::run::Scratch;
 
 use super::*;
 
@@ -53,8 +53,11 @@ impl Bench {
     }
 
     fn run_within(&self, call: &ProgramCall, limits: Limits) -> Result<String, String> {
-        let job =
-            Job { copy: CopyId(7), call: Arc::new(call.clone().into_call(limits)), work: Duration::ZERO };
+        let job = Job {
+            copy: CopyId(7),
+            call: Arc::new(Call::Program(call.clone(), limits)),
+            work: Duration::ZERO,
+        };
         match self.programs.run(&job, call, &CancelledBy(self.scratch.path().join("cancel"))) {
             JobOutcome::Answered(answer) => Ok(String::from_utf8_lossy(&answer).into()),
             JobOutcome::Failed(reason) => Err(reason),

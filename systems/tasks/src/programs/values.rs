@@ -3,8 +3,8 @@
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 
-use seedbed_core_tasks::__private::{VALUE_FORM, is_value};
-use seedbed_real::__private::ValueKind;
+use seedbed_core_tasks::program::{VALUE_FORM, is_value};
+use seedbed_real::deploy::ValueKind;
 
 use super::Failure;
 

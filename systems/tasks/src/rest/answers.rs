@@ -4,9 +4,9 @@ use std::time::{Duration, SystemTime};
 
 use data_encoding::{BASE64, HEXLOWER};
 use seedbed_contract::{BlobId, Time};
-use seedbed_core_tasks::__private::{ProgramCall, TaskDetails, TaskRecord, WorkerDetails};
+use seedbed_core_tasks::call::Call;
 use seedbed_core_tasks::cluster::{Summary, TaskStatus, WorkerStatus};
-use seedbed_core_tasks::hub::{TaskFailure, TaskHistory, TaskStage};
+use seedbed_core_tasks::hub::{TaskDetails, TaskFailure, TaskHistory, TaskRecord, TaskStage, WorkerDetails};
 use seedbed_core_tasks::trust::Identity;
 use serde_json::{Value, json};
 
@@ -71,16 +71,16 @@ pub(super) fn task_with_answer(status: &TaskStatus) -> Value {
 
 /// Adds the details to a task in this stage. They may be a moment older or newer.
 pub(super) fn add_details(told: &mut Value, stage: TaskStage, details: TaskDetails) {
-    if let Some(program) = ProgramCall::of(&details.call) {
+    if let Some(program) = details.call.program() {
         if let Some(run) = details.run {
             told["log"] = format!("programs/{}", log_path(&program.name, run.copy)).into();
             told["log_worker"] = run.worker.0.into();
         }
-        told["program"] = program.name.into();
+        told["program"] = program.name.as_str().into();
         told["values"] = json!(program.values);
-    } else {
-        told["service"] = details.call.service.name().into();
-        if let Some(id) = details.call.module {
+    } else if let Call::Service(call) = &*details.call {
+        told["service"] = call.service.name().into();
+        if let Some(id) = call.module {
             told["module"] = module(id).into();
         }
     }

@@ -1,13 +1,12 @@
-//! Adds to the leading hub's replies what their frozen types lack. It comes from the state of this hub.
+//! Adds details from the state of this hub to the replies of the leading one.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::http::StatusCode;
-use seedbed_core_tasks::__private::{last_answered, task_details, worker_details};
-use seedbed_core_tasks::cluster::{Cluster, Command, Reply, TaskStatus, WorkerStatus};
+use seedbed_core_tasks::cluster::{Cluster, Command, HubNode, Reply, TaskStatus, WorkerStatus};
 use seedbed_core_tasks::hub::Hub;
-use seedbed_runtime::http::{ApiState, Problem};
+use seedbed_transport::http::{ApiState, Problem};
 use serde_json::Value;
 
 use super::{answers, errors};
@@ -38,7 +37,7 @@ pub(super) async fn catch_up(api: &ApiState<Cluster>) -> Result<(), Problem> {
     if let refusal @ Reply::Refused(_) = api.ask(Command::Summary).await? {
         return Err(errors::unexpected(refusal));
     }
-    let answered = api.inspect(|node| node.hub().map_or(0, last_answered)).await?;
+    let answered = api.inspect(|node| node.hub().map_or(0, HubNode::last_answered)).await?;
     let end = Instant::now() + CATCH_UP;
     while api.inspect(move |node| node.hub().is_some_and(|node| node.log().applied() < answered)).await? {
         if Instant::now() >= end {
@@ -66,7 +65,7 @@ pub(super) async fn tasks(
         let read = api.inspect(move |node| {
             let hub = node.hub()?.hub();
             let is_current = !wanted.iter().any(|status| is_behind(hub, status));
-            is_current.then(|| wanted.iter().map(|status| task_details(hub, status.task)).collect::<Vec<_>>())
+            is_current.then(|| wanted.iter().map(|status| hub.task_details(status.task)).collect::<Vec<_>>())
         });
         match read.await? {
             None if Instant::now() < end => tokio::time::sleep(LOOK).await,
@@ -96,7 +95,7 @@ pub(super) async fn workers(
 ) -> Result<Vec<Value>, Problem> {
     let wanted: Vec<_> = statuses.iter().map(|status| status.worker).collect();
     let read = api.inspect(move |node| {
-        let details = |who| node.hub().map(|node| worker_details(node.hub(), who)).unwrap_or_default();
+        let details = |who| node.hub().map(|node| node.hub().worker_details(who)).unwrap_or_default();
         wanted.into_iter().map(details).collect::<Vec<_>>()
     });
     let details = read.await?;

@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use seedbed_core_tasks::cluster::{Refusal, Reply};
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
 
 /// A reply that does not answer this command: a refusal, or the hub answered another command.
 pub(super) fn unexpected(reply: Reply) -> Problem {

@@ -8,14 +8,12 @@ use axum::extract::{Path, Request, State};
 use axum::http::{StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use seedbed_contract::users::{Grant, Level, Names};
-use seedbed_core_tasks::__private::{
-    ProgramCall, VALUE_FORM, accepts_programs, is_value, knows_tag, supports_reruns, task_record, values_tag,
-};
 use seedbed_core_tasks::call::MODULE_BYTES_MAX;
 use seedbed_core_tasks::cluster::{Cluster, Command, Refusal, Reply, TaskStatus};
-use seedbed_core_tasks::hub::{Spec, TaskId, TaskStage, UserId};
-use seedbed_runtime::http::{ApiState, Caller, NodeError, Problem, rest};
-use seedbed_system_log::__private::ask_log;
+use seedbed_core_tasks::hub::{Hub, Spec, TaskId, TaskStage, UserId};
+use seedbed_core_tasks::program::{VALUE_FORM, is_value, values_tag};
+use seedbed_system_log::ask_log;
+use seedbed_transport::http::{ApiState, Caller, NodeError, Problem, rest};
 use serde_json::{Value, json};
 
 use super::{answers, details, errors, routes, submission};
@@ -90,7 +88,7 @@ fn visible(caller: &Caller, status: TaskStatus) -> Result<TaskStatus, Problem> {
 /// A user needs a grant that names each program exactly. A prefix would let the grants from before programs cover them.
 pub(super) fn require_programs(caller: &Caller, service: &str, tasks: &[Spec]) -> Result<(), Problem> {
     let Some(user) = caller.user() else { return Ok(()) };
-    for program in tasks.iter().filter_map(|task| ProgramCall::of(&task.call)) {
+    for program in tasks.iter().filter_map(|task| task.call.program()) {
         let needed =
             Grant { service: service.into(), level: Level::Write, names: Names::Exact(program.tag()) };
         let covers = |grant: &Grant| {
@@ -107,11 +105,11 @@ pub(super) fn require_programs(caller: &Caller, service: &str, tasks: &[Spec]) -
 
 /// A new cluster uses its release only when its nodes have met, a moment after it is ready. Waits for that, but not for long.
 pub(super) async fn require_upgrade(api: &ApiState<Cluster>, feature: &str) -> Result<(), Problem> {
-    if details::await_hub(api, UPGRADE_WAIT, supports_reruns).await? {
+    if details::await_hub(api, UPGRADE_WAIT, Hub::supports_reruns).await? {
         return Ok(());
     }
     details::catch_up(api).await?;
-    if details::await_hub(api, Duration::ZERO, supports_reruns).await? {
+    if details::await_hub(api, Duration::ZERO, Hub::supports_reruns).await? {
         return Ok(());
     }
     Err(Problem::bad_request(format!(
@@ -123,7 +121,7 @@ pub(super) async fn require_upgrade(api: &ApiState<Cluster>, feature: &str) -> R
 async fn check_strict_values(api: &ApiState<Cluster>, tasks: &[Spec]) -> Result<(), Problem> {
     let mut checked = BTreeSet::new();
     for (at, task) in tasks.iter().enumerate() {
-        let Some(program) = ProgramCall::of(&task.call) else { continue };
+        let Some(program) = task.call.program() else { continue };
         let Some((name, value)) = program.values.iter().find(|(_, value)| !is_value(value)) else { continue };
         if !checked.insert(program.name.clone()) {
             continue;
@@ -131,7 +129,7 @@ async fn check_strict_values(api: &ApiState<Cluster>, tasks: &[Spec]) -> Result<
         let listed = program.tag();
         let declared = values_tag(&program.name);
         let is_strict = move |node: &Cluster| {
-            node.hub().is_some_and(|node| knows_tag(node.hub(), &listed) && !knows_tag(node.hub(), &declared))
+            node.hub().is_some_and(|node| node.hub().knows_tag(&listed) && !node.hub().knows_tag(&declared))
         };
         if api.inspect(is_strict.clone()).await? {
             details::catch_up(api).await?;
@@ -159,9 +157,9 @@ pub(super) async fn submit(State(api): State<ApiState<Cluster>>, caller: Caller,
             .map_err(|error| NodeError::Failed(error.to_string()))??,
         false => read()?,
     };
-    if tasks.iter().any(|task| ProgramCall::of(&task.call).is_some()) {
+    if tasks.iter().any(|task| task.call.program().is_some()) {
         // If the wait is in vain, the hub's own refusal tells the cause.
-        details::await_hub(&api, UPGRADE_WAIT, accepts_programs).await?;
+        details::await_hub(&api, UPGRADE_WAIT, Hub::accepts_programs).await?;
         check_strict_values(&api, &tasks).await?;
     }
     let caller = caller.confirmed().await?;
@@ -270,7 +268,7 @@ pub(super) async fn jobs(State(api): State<ApiState<Cluster>>, caller: Caller, u
         let hub = node.hub()?.hub();
         let record = |(task, stage): (TaskId, TaskStage)| {
             let is_behind = stage.is_final() && hub.stage(task) != Some(stage);
-            if is_behind { None } else { task_record(hub, task) }
+            if is_behind { None } else { hub.task_record(task) }
         };
         wanted.into_iter().map(record).collect::<Option<Vec<_>>>()
     };

@@ -16,10 +16,11 @@ mod tests;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use seedbed_core_log::{self as replication, GroupStatus};
+use seedbed_core_tasks::call::Call;
 use seedbed_core_tasks::cluster::{Cluster, Command, Job, JobOutcome, Reply};
-use seedbed_runtime::host::JobRunner;
-use seedbed_runtime::http::{Problem, Resources};
 use seedbed_system_log::voters::{self, Replicated};
+use seedbed_transport::host::JobRunner;
+use seedbed_transport::http::{Problem, Resources};
 
 use crate::compute;
 
@@ -52,7 +53,10 @@ impl Replicated<crate::Command> for Cluster {
 pub fn services() -> JobRunner<Cluster> {
     JobRunner::none().with("perform", |_, job: &Job, blobs| {
         // Without an outcome, nobody would learn that the task failed.
-        let done = catch_unwind(AssertUnwindSafe(|| compute::perform(&job.call, job.work, blobs)));
+        let Call::Service(call) = &*job.call else {
+            return Some(JobOutcome::Failed("this worker lists no programs".into()));
+        };
+        let done = catch_unwind(AssertUnwindSafe(|| compute::perform(call, job.work, blobs)));
         Some(match done {
             Ok(Ok(answer)) => JobOutcome::Answered(answer.into()),
             Ok(Err(failure)) => JobOutcome::Failed(failure.to_string()),

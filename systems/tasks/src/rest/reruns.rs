@@ -4,11 +4,10 @@ use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use seedbed_contract::ordered::OrderedSet;
-use seedbed_core_tasks::__private::{Rerun, RerunError, rerun};
 use seedbed_core_tasks::cluster::{Cluster, Command, Refusal, Reply};
-use seedbed_core_tasks::hub::TaskId;
-use seedbed_runtime::http::{ApiState, Caller, Problem, rest};
-use seedbed_system_log::__private::ask_log;
+use seedbed_core_tasks::hub::{RerunError, TaskId};
+use seedbed_system_log::ask_log;
+use seedbed_transport::http::{ApiState, Caller, Problem, rest};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -36,22 +35,21 @@ pub(super) async fn create(
     let user = owner(&caller, &uri)?;
     // Not only a refusal depends on the state: so does the choice of the run that is repeated.
     details::catch_up(&api).await?;
-    let prepared = api.inspect(move |node| Some(rerun(node.hub()?.hub(), user, &failed))).await?;
+    let prepared = api.inspect(move |node| Some(node.hub()?.hub().rerun(user, &failed))).await?;
     let prepared = prepared.ok_or_else(|| errors::unexpected(Reply::Refused(Refusal::NotTheHub)))?;
-    let Rerun { key, tasks, edges } = prepared.map_err(|error| {
+    let rerun = prepared.map_err(|error| {
         let status =
             if matches!(error, RerunError::NoTask(_)) { StatusCode::NOT_FOUND } else { StatusCode::CONFLICT };
         Problem::new(status, error.to_string())
     })?;
-    if tasks.iter().map(|task| task.call.argument.len()).sum::<usize>() > submission::BODY_MAX {
+    if rerun.tasks.iter().map(|task| task.call.argument_length()).sum::<usize>() > submission::BODY_MAX {
         let most = submission::BODY_MAX >> 20;
         return Err(Problem::bad_request(format!(
             "these tasks have more than {most} MiB of input: run fewer of them again at once"
         )));
     }
-    require_programs(&caller, api.service_of(routes::TASKS), &tasks)?;
-    match ask_log(&api, &api.config().parameters.log, Command::SubmitOnce { user, key, tasks, edges }).await?
-    {
+    require_programs(&caller, api.service_of(routes::TASKS), &rerun.tasks)?;
+    match ask_log(&api, &api.config().parameters.log, Command::Rerun { user, rerun }).await? {
         Reply::Submitted { first, count } => {
             Ok((StatusCode::CREATED, rest::json(&json!({ "first": first.0, "count": count })))
                 .into_response())

@@ -5,12 +5,12 @@ use seedbed_core_tasks::call::{MODULE_BYTES_MAX, Service};
 use seedbed_core_tasks::cluster::Cluster;
 use seedbed_core_tasks::hub::TaskStage;
 use seedbed_core_tasks::trust::Validation;
-use seedbed_runtime::http::rest::schema::{
+use seedbed_system_log::voters;
+use seedbed_transport::http::rest::schema::{
     self, Schemas, boolean, described, list, natural, nullable, object, one_of, reference, text,
 };
-use seedbed_runtime::http::rest::{DISK_FULL, NO_REPLY, NODE_DOWN};
-use seedbed_runtime::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route};
-use seedbed_system_log::voters;
+use seedbed_transport::http::rest::{DISK_FULL, NO_REPLY, NODE_DOWN};
+use seedbed_transport::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route};
 use serde_json::{Value, json};
 
 use super::{handlers, reruns, submission};

@@ -9,13 +9,13 @@ use std::sync::Arc;
 use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use seedbed_contract::settings::{self, nearest};
 use seedbed_contract::{BlobId, Duration};
-use seedbed_core_tasks::__private::{NAME_FORM, ProgramCall, TEXT_FORM, is_name, is_text};
-use seedbed_core_tasks::call::{Call, Limits, Service};
+use seedbed_core_tasks::call::{Call, Limits, Service, ServiceCall};
 use seedbed_core_tasks::dag::Edge;
 use seedbed_core_tasks::hub::{Needs, Spec};
+use seedbed_core_tasks::program::{NAME_FORM, ProgramCall, TEXT_FORM, is_name, is_text};
 use seedbed_core_tasks::trust::{ANSWER_BYTES_MAX, Fixed, Validation};
-use seedbed_runtime::http::Problem;
-use seedbed_runtime::http::rest::excerpt;
+use seedbed_transport::http::Problem;
+use seedbed_transport::http::rest::excerpt;
 use serde::Deserialize;
 use serde::de::{self, DeserializeSeed, Deserializer, SeqAccess, Visitor};
 
@@ -198,9 +198,9 @@ fn spec(at: usize, wanted: &TaskRequest) -> Result<Spec, String> {
             let program = program(name, wanted, *validation.get_or_insert(Validation::None))?;
             tags.push(program.tag());
             tags.extend(program.values_tag());
-            program.into_call(program_limits(&wanted.limits)?)
+            Call::Program(program, program_limits(&wanted.limits)?)
         }
-        None => built_in_call(wanted)?,
+        None => Call::Service(built_in_call(wanted)?),
     };
     tags.sort();
     tags.dedup();
@@ -224,7 +224,7 @@ fn spec(at: usize, wanted: &TaskRequest) -> Result<Spec, String> {
     })
 }
 
-fn built_in_call(wanted: &TaskRequest) -> Result<Call, String> {
+fn built_in_call(wanted: &TaskRequest) -> Result<ServiceCall, String> {
     if !wanted.values.is_empty() {
         return Err("only a `program` takes `values`".into());
     }
@@ -236,7 +236,7 @@ fn built_in_call(wanted: &TaskRequest) -> Result<Call, String> {
         output: wanted.limits.output.unwrap_or(usual.output),
     };
     let service = wanted.service.as_deref().unwrap_or("stand-in");
-    let call = Call {
+    let call = ServiceCall {
         service: choice("service", service, Service::ALL, Service::name)?,
         argument: argument(wanted)?.into(),
         module: wanted.module.as_deref().map(module).transpose()?,
@@ -357,7 +357,12 @@ mod tests {
             output: settings::Bytes(1 << 10),
         };
         let argument = vec![0xff, 0].into();
-        let call = Call { service: Service::Wasm, argument, module: Some(BlobId([0xab; 32])), limits };
+        let call = Call::Service(ServiceCall {
+            service: Service::Wasm,
+            argument,
+            module: Some(BlobId([0xab; 32])),
+            limits,
+        });
         let expected = Spec {
             name: "a".into(),
             needs: Needs { cores: 2, ram: settings::Bytes(1 << 30), tags: vec!["a".into(), "b".into()] },
@@ -383,7 +388,7 @@ mod tests {
         assert_eq!(tasks.iter().map(|task| &*task.name).collect::<Vec<_>>(), ["a", "1", "c"]);
         let edge = |from, to, data| Edge { from, to, data: settings::Bytes(data) };
         assert_eq!(edges, [edge(0, 1, 1024), edge(1, 2, 0), edge(0, 2, 1024)]);
-        assert!(tasks.iter().all(|task| task.needs.cores == 1 && task.call.service == Service::StandIn));
+        assert!(tasks.iter().all(|task| task.needs.cores == 1 && *task.call == Call::default()));
     }
 
     #[test]

@@ -1,10 +1,10 @@
 //! Tasks as clients meet them at a hub whose worker really computes.
 
 #[expect(dead_code, reason = "other tests of HTTP use the rest")]
-#[path = "../../../../transport/runtime/tests/http/fixture.rs"]
+#[path = "../../../../transport/tests/http/fixture.rs"]
 mod fixture;
 #[expect(dead_code, reason = "other tests of HTTP use the rest")]
-#[path = "../../../../transport/runtime/tests/http/node.rs"]
+#[path = "../../../../transport/tests/http/node.rs"]
 mod node;
 
 use std::sync::Arc;
@@ -12,9 +12,9 @@ use std::sync::Arc;
 use seedbed_contract::{Duration, NodeId, Subject};
 use seedbed_core_tasks::cluster::{Cluster, Parameters};
 use seedbed_core_tasks::{hub, trust};
-use seedbed_runtime::host::{Handle, Setup};
-use seedbed_runtime::http::HttpServer;
-use seedbed_runtime::link::memory::Net;
+use seedbed_transport::host::{Handle, Setup};
+use seedbed_transport::http::HttpServer;
+use seedbed_transport::link::memory::Net;
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;

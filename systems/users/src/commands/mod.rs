@@ -6,15 +6,15 @@ use std::path::PathBuf;
 
 use anyhow::bail;
 use clap::{Args, Subcommand};
-use seedbed_core_tasks::__private::TAG_PREFIX;
+use seedbed_core_tasks::program::TAG_PREFIX;
 use seedbed_core_users::{Grant, Names};
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::settle;
 use seedbed_real::commands::client::{Endpoint, plain, status_of};
 use seedbed_real::commands::status::aligned;
 use seedbed_real::commands::{Done, Verdict, print, service_names};
-use seedbed_runner::run::Registry;
-use seedbed_runtime::http::rest::escaped;
+use seedbed_runner::registry::Registry;
+use seedbed_transport::http::rest::escaped;
 use serde_json::{Value, json};
 
 /// Manage the users of a cloud, their grants and their keys.

@@ -8,10 +8,10 @@ use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use data_encoding::BASE64;
 use seedbed_core_log::{Command, Outcome, Refusal};
-use seedbed_core_tasks::__private::{TAG_PREFIX, is_name};
+use seedbed_core_tasks::program::{TAG_PREFIX, is_name};
 use seedbed_core_users::{Access, AccessError, Answer, Change, Entry, Grant, Level, Names, Query};
-use seedbed_runtime::http::users::described_key;
-use seedbed_runtime::http::{ApiState, Caller, Problem, rest, token_of};
+use seedbed_transport::http::users::described_key;
+use seedbed_transport::http::{ApiState, Caller, Problem, rest, token_of};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

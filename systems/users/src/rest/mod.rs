@@ -4,7 +4,7 @@ mod handlers;
 mod routes;
 
 use seedbed_core_users::Access;
-use seedbed_runtime::http::Resources;
+use seedbed_transport::http::Resources;
 
 /// The REST resources of nodes that replicate users.
 #[must_use]

@@ -2,12 +2,12 @@
 
 use axum::routing::{delete, get, post, put};
 use seedbed_core_users::Access;
-use seedbed_runtime::http::rest::schema::{
+use seedbed_system_log::voters;
+use seedbed_transport::http::rest::schema::{
     self, Schemas, list, natural, nullable, object, one_of, reference, text,
 };
-use seedbed_runtime::http::rest::{NO_REPLY, NODE_DOWN};
-use seedbed_runtime::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Scope};
-use seedbed_system_log::voters;
+use seedbed_transport::http::rest::{NO_REPLY, NODE_DOWN};
+use seedbed_transport::http::{Answer, ApiState, Body, Operation, Parameter, Place, Route, Scope};
 
 use super::handlers;
 use crate::VOTERS;

@@ -4,7 +4,6 @@
 //! hold a node back, so these rules also say what it must do.
 
 use seedbed_contract::{Input, Time};
-use seedbed_core_elections::__private::log_end;
 use seedbed_core_elections::raft::{Config, Message, Position, Raft, Timer};
 use seedbed_core_elections::{Command, Elector, Notice};
 
@@ -193,7 +192,7 @@ impl RaftRules {
         let written = u64::from(self.election.parameters.log_lag);
         let has_new_leader =
             after.leader.is_some() && (after.leader, after.term) != (before.leader, before.term);
-        let end = log_end(state);
+        let end = state.log_end();
         let is_expected = match written > 0 && has_new_leader {
             true if after.leads => end == Position { term: after.term, index: written },
             true => end.term == after.term && end.index <= written,

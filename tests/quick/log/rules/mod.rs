@@ -8,7 +8,6 @@ use std::collections::VecDeque;
 
 use seedbed_contract::{Effect, EffectOf, Input, InputOf, Machine, Protocol};
 use seedbed_core_elections::raft::{self, Position, Raft};
-use seedbed_core_log::__private::commit_index;
 use seedbed_core_log::{Config, Group, Membership, Message, Notice, Record, Timer};
 
 use crate::referee::electorate::Electorate;
@@ -93,10 +92,10 @@ impl<M: Machine> Rules<Group<M>> for LogRules {
         require(state.halted().is_none(), "no replica halts")?;
         if let Input::Start { .. } = step.input {
             self.adopt(state.members());
-            self.committed = commit_index(state);
+            self.committed = state.commit_index();
             self.takes_part = self.electorate.other_voters(step.me).is_empty();
         }
-        let commit = Commit { before: self.committed, after: commit_index(state) };
+        let commit = Commit { before: self.committed, after: state.commit_index() };
         self.judge_election(step, seen)?;
         self.judge_caution(step, state.is_recovering(), seen)?;
         self.follower.judge(step, commit, seen)?;

@@ -1,6 +1,5 @@
 //! A message that relies on term and vote leaves only when both are on disk.
 
-use seedbed_contract::reserved::Decoded::Ordinary;
 use seedbed_contract::{Effect, Input};
 use seedbed_core_elections::raft::{Message, Raft, Record};
 
@@ -25,10 +24,10 @@ impl Disk {
             _ => {}
         }
         for effect in step.effects {
-            match effect.decode() {
-                Ordinary(Effect::Persist { record, .. }) => self.written = Some(*record),
-                Ordinary(Effect::Checkpoint { records, .. }) => self.written = records.last().copied(),
-                Ordinary(&Effect::Send { to, durable, message, .. }) => {
+            match effect {
+                Effect::Persist { record, .. } => self.written = Some(*record),
+                Effect::Checkpoint { records, .. } => self.written = records.last().copied(),
+                &Effect::Send { to, durable, message, .. } => {
                     let has_vote = |term, node| self.written == Some(Record { term, voted_for: Some(node) });
                     let is_written = match message {
                         Message::Vote { term, granted: true } => has_vote(term, to),

@@ -4,7 +4,8 @@
 
 pub mod blocking;
 mod connector;
-pub(crate) mod liveness;
+#[doc(hidden)]
+pub mod liveness;
 mod outgoing;
 mod trust;
 

@@ -1,12 +1,11 @@
 //! Whether all replicas hold the same documents, and how long that takes after a fault.
 
-use seedbed_contract::__private::{CachedCondition, Scan, Summary};
+use seedbed_contract::cached_condition::{CachedCondition, Scan, Summary};
 use seedbed_contract::frame::HEADER_SIZE;
 use seedbed_contract::{Findings, NodeId, Time};
 
 use super::{WorldView, nodes};
 use crate::Name;
-use crate::replica::wire::{self, Decoded};
 use crate::replica::{Flaw, Message, Replica};
 use crate::store::{Change, Store};
 
@@ -43,7 +42,6 @@ impl Agreement {
     /// Counts bytes as they are sent, because replicas agree before the last session reports its cost.
     pub(super) fn on_sent(&mut self, message: &Message) {
         let Some(reunion) = &mut self.reunion else { return };
-        let Decoded::Ordinary(message) = wire::decode(message) else { return };
         reunion.bytes += match message {
             Message::Open { body, .. } | Message::Step { body, .. } => HEADER_SIZE + body.len(),
             Message::Documents { documents, .. } => {

@@ -213,6 +213,7 @@ impl Probe<Replica> for ReplicaProbe {
                 self.warnings_of_overlay = overlay::warnings(view);
                 self.finish(view, findings);
             }
+            _ => {}
         }
     }
 

@@ -24,7 +24,7 @@ pub(super) struct Staleness {
 #[derive(Clone, Debug)]
 struct Log {
     lane: Lane,
-    entries: SmallVec<[Acknowledgement; 1]>,
+    entries: SmallVec<Acknowledgement, 1>,
     /// Whether entries before the first one are forgotten.
     is_pruned: bool,
 }

@@ -15,10 +15,9 @@ use serde_json::Value;
 use self::reads::{ANSWERS, READS, write_answer, write_reads};
 use crate::collection::ID_FIELD;
 use crate::reconcile::{Method, SessionOutcome};
-use crate::replica::wire::{self, Decoded};
 use crate::replica::{Command, Message, Notice, Replica, Reply, Version};
 use crate::store::{Change, Receipt};
-use crate::{DocumentId, DocumentState, Name, Pointer, Refusal, Stamp};
+use crate::{DocumentId, DocumentState, FieldKind, Name, Pointer, Refusal, Stamp};
 
 /// Declares a table whose rows begin with a [`Moment`] and a node.
 macro_rules! table {
@@ -146,6 +145,7 @@ impl RawWriter<Replica> for ReplicaTables {
                     writes.iter().for_each(|write| write_arrival(None, *node, write.stamp, rows));
                 }
             }
+            _ => {}
         }
     }
 
@@ -274,7 +274,10 @@ impl ReplicaTables {
             let stamp = told.unwrap_or(Stamp { time: state.seen().time(writer), writer });
             let collection = replica.store().collection_states().find(|(name, _)| *name == intent.collection);
             let schema = collection.and_then(|(_, state)| state.created.as_ref());
-            let declared = schema.into_iter().flat_map(|(_, schema)| schema.fields());
+            let declared = schema
+                .into_iter()
+                .flat_map(|(_, schema)| schema.fields())
+                .filter(|(_, kind)| *kind != FieldKind::Atomic);
             let written = state.written_at(stamp);
             let is_written = |field: &Pointer| {
                 written.contains(field) || state.written_last(field) > stamp || !state.is_alive()
@@ -483,7 +486,6 @@ fn write_notice(now: Moment, node: NodeId, notice: &Notice, rows: &mut dyn Rows)
 }
 
 fn write_transfer(now: Moment, from: NodeId, to: NodeId, message: &Message, rows: &mut dyn Rows) {
-    let Decoded::Ordinary(message) = wire::decode(message) else { return };
     let (kind, bytes) = match message {
         Message::Open { body, .. } => ("open", HEADER_SIZE + body.len()),
         Message::Step { body, .. } => ("step", HEADER_SIZE + body.len()),

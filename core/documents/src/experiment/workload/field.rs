@@ -10,7 +10,7 @@ const SET_ELEMENTS: u64 = 16;
 
 choice! {
     /// The kind of the fields that clients write.
-    pub(crate) enum Field {
+    pub enum Field {
         /// The last writer wins. A write sets a random text.
         Register,
         /// Concurrent changes add up. An update adds 1, and a put starts again at 1.

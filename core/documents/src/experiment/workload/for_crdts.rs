@@ -1,17 +1,17 @@
 //! The same workload for a custom CRDT, which has one object for each field of each document. Equal seeds give equal updates.
 
-use seedbed_contract::__private::Popularity;
 use seedbed_contract::Dice;
+use seedbed_contract::popularity::Popularity;
 use seedbed_contract::settings::{Node, Probability, Problem, Problems, Setting, Shape, Value};
 
 use super::field::{Field, FieldChange};
-use super::{Keys, draw_ask, draw_document};
-use crate::replica::Ask;
+use super::{draw_ask, draw_document};
+use crate::replica::{Ask, Load};
 
 /// The keys of `[workload.command]`, as far as they have a meaning for single fields.
 #[derive(Clone, Debug)]
 pub struct FieldWorkload {
-    keys: Keys,
+    load: Load,
     field: Field,
     popularity: Option<Popularity>,
 }
@@ -27,12 +27,12 @@ pub struct FieldCommand {
 
 impl Setting for FieldWorkload {
     fn shape() -> Shape {
-        Keys::shape()
+        Load::shape()
     }
 
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
-        let keys = Keys::read(&super::shares::fitted(node), problems)?;
-        let Some(field) = keys.field else {
+        let load = Load::read(&super::shares::fitted(node), problems)?;
+        let Some(field) = load.field else {
             let problem = Problem::new(
                 node.span,
                 "these keys are those of `documents`, and a CRDT takes them only with `field`",
@@ -43,11 +43,11 @@ impl Setting for FieldWorkload {
             return None;
         };
         let unsupported = [
-            ("puts", keys.load.puts != Probability::NEVER, "write `puts = 0.0`"),
-            ("deletes", keys.load.deletes != Probability::NEVER, "remove the key"),
-            ("script", !keys.load.script.is_empty(), "remove the key"),
-            ("write_copies", keys.write_copies > 1, "remove the key"),
-            ("read_copies", keys.read_copies > 1, "remove the key"),
+            ("puts", load.puts != Probability::NEVER, "write `puts = 0.0`"),
+            ("deletes", load.deletes != Probability::NEVER, "remove the key"),
+            ("script", !load.script.is_empty(), "remove the key"),
+            ("write_copies", load.write_copies > 1, "remove the key"),
+            ("read_copies", load.read_copies > 1, "remove the key"),
         ];
         if let Some((key, _, help)) = unsupported.into_iter().find(|(_, is_used, _)| *is_used) {
             let span = node.table().and_then(|table| table.find(key)).unwrap_or(node).span;
@@ -62,12 +62,12 @@ impl Setting for FieldWorkload {
             );
             return None;
         }
-        let popularity = (keys.zipf > 0.0).then(|| Popularity::new(keys.load.documents, keys.zipf));
-        Some(Self { keys, field, popularity })
+        let popularity = (load.zipf > 0.0).then(|| Popularity::new(load.documents, load.zipf));
+        Some(Self { load, field, popularity })
     }
 
     fn write(&self) -> Option<Value> {
-        self.keys.write()
+        self.load.write()
     }
 }
 
@@ -75,7 +75,7 @@ impl FieldWorkload {
     /// The number of fields of a document.
     #[must_use]
     pub const fn fields(&self) -> u32 {
-        self.keys.load.fields
+        self.load.fields
     }
 
     /// One change of each form that it draws.
@@ -90,7 +90,7 @@ impl FieldWorkload {
 
     /// The next command, with the same draws as for `documents`. A read is of the first field.
     pub fn draw(&self, dice: &mut Dice<'_>) -> FieldCommand {
-        let load = &self.keys.load;
+        let load = &self.load;
         let first = draw_document(load, self.popularity.as_ref(), dice) * u64::from(load.fields);
         if draw_ask(load, dice) != Ask::Update {
             return FieldCommand { key: first, change: None };

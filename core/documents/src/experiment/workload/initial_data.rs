@@ -36,8 +36,7 @@ pub(crate) fn add(log: &mut Vec<Record>, config: &Config, load: &Load, field: Fi
     let body = Json::parse(&format!("{{{}}}", members.join(","))).expect("the members are JSON");
     let limits = *replica.store.limits();
     for id in (preloaded(config, &name)..load.documents).map(DocumentId::numbered) {
-        let writing =
-            WriteContext { id, schema: &schema, limits: &limits, stamp: next_stamp(), has_past: false };
+        let writing = WriteContext::new(id, &schema, &limits, next_stamp());
         let state = match replica.store.state(name.as_str(), id) {
             Some(earlier) => earlier.patch(&body, &writing)?,
             None => DocumentState::put(None, &body, &writing)?,

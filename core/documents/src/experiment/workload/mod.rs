@@ -1,4 +1,4 @@
-//! The commands of clients, with the keys of `[workload.command]` for which the frozen [`Load`] has no fields.
+//! The commands of clients.
 
 pub(crate) mod field;
 pub(crate) mod for_crdts;
@@ -7,9 +7,9 @@ pub(crate) mod initial_data;
 pub(crate) mod preload;
 mod shares;
 
-use seedbed_contract::__private::Popularity;
+use seedbed_contract::popularity::Popularity;
 use seedbed_contract::settings::{Node, Probability, Problem, Problems, Setting, Shape, Span, Value};
-use seedbed_contract::{CommandGenerator, Dice, Json, Subject, Turn, WorkloadSetup, settings};
+use seedbed_contract::{CommandGenerator, Dice, Json, Subject, Turn, WorkloadSetup};
 
 use crate::reconcile::Method;
 use crate::replica::{Ask, Command, Load, Replica};
@@ -25,28 +25,10 @@ const INITIAL_BYTES_MAX: u64 = 4 << 30;
 const DOCUMENT_OVERHEAD: u64 = 500;
 const FIELD_OVERHEAD: u64 = 25;
 
-settings! {
-    /// The commands of clients. Either random commands on random documents, with a given share of each kind;
-    /// the rest are reads. If the shares exceed 1, the defaults give way. Or a script, where each client has its own document.
-    struct Keys {
-        /// The keys of the frozen type.
-        load: Load, flat;
-        /// Number of replicas that must have a write or a deletion on disk before its answer. The replica that the client
-        /// asks is one of them.
-        write_copies: u32 = 1, in 1..=10_000;
-        /// Number of replicas whose states a read of a document merges. The replica that the client asks is one of them.
-        read_copies: u32 = 1, in 1..=10_000;
-        /// The exponent of Zipf's law, by which commands draw their documents. With 0, all are equally popular.
-        zipf: f64 = 0.0, in 0.0..=10.0;
-        /// The kind of the fields. If set, the collection and its `documents` exist from the start. Otherwise, fields are
-        /// registers, and a document exists once a client has put it.
-        field: Option<Field> = None;
-    }
-}
-
 /// The commands of one workload.
+#[derive(Default)]
 pub(crate) struct Workload {
-    keys: Keys,
+    load: Load,
     /// None if all documents are equally popular.
     popularity: Option<Popularity>,
 }
@@ -54,35 +36,28 @@ pub(crate) struct Workload {
 /// A key, and what is wrong with it.
 type KeyProblem = (&'static str, Box<Problem>);
 
-impl Default for Workload {
-    fn default() -> Self {
-        let keys = Keys { load: Load::default(), write_copies: 1, read_copies: 1, zipf: 0.0, field: None };
-        Self { keys, popularity: None }
-    }
-}
-
 impl Setting for Workload {
     fn shape() -> Shape {
-        Keys::shape()
+        Load::shape()
     }
 
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
-        Some(Self { keys: Keys::read(&shares::fitted(node), problems)?, popularity: None })
+        Some(Self { load: Load::read(&shares::fitted(node), problems)?, popularity: None })
     }
 
     fn write(&self) -> Option<Value> {
-        self.keys.write()
+        self.load.write()
     }
 }
 
 impl CommandGenerator<Replica> for Workload {
     fn load(&self) -> Load {
-        self.keys.load.clone()
+        self.load.clone()
     }
 
     fn prepare(&mut self, setup: WorkloadSetup<'_, Replica>) -> Result<(), KeyProblem> {
-        let Keys { ref load, zipf, field, .. } = self.keys;
-        self.keys.check_copies(&setup)?;
+        let load @ &Load { zipf, field, .. } = &self.load;
+        load.check_copies(&setup)?;
         if zipf > 0.0 && !load.script.is_empty() {
             let message = "`zipf` draws documents, but with a `script` each client has its own";
             return Err(problem("zipf", message, "remove one of the two keys"));
@@ -101,14 +76,11 @@ impl CommandGenerator<Replica> for Workload {
     }
 
     fn command(&self, load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
-        let field = self.keys.field.unwrap_or(Field::Register);
-        let command = command(load, field, self.popularity.as_ref(), turn, dice)?;
-        let copies = if command.is_read() { self.keys.read_copies } else { self.keys.write_copies };
-        Some(if copies == 1 { command } else { Command::WriteCopies { command: Box::new(command), copies } })
+        command(load, self.popularity.as_ref(), turn, dice)
     }
 }
 
-impl Keys {
+impl Load {
     fn check_copies(&self, setup: &WorkloadSetup<'_, Replica>) -> Result<(), KeyProblem> {
         let nodes = setup.config.nodes;
         for (key, copies) in [("write_copies", self.write_copies), ("read_copies", self.read_copies)] {
@@ -135,7 +107,7 @@ impl Keys {
                 "a quorum read merges states, but replicas with `method = \"overwrite\"` do not merge";
             return Err(problem("read_copies", message, "choose another method"));
         }
-        if self.load.script.contains(&Ask::Page) {
+        if self.script.contains(&Ask::Page) {
             let message =
                 "only a single document can be read from several replicas, but the `script` reads a page";
             return Err(problem("read_copies", message, "read pages in a workload of their own"));
@@ -166,7 +138,6 @@ fn problem(key: &'static str, message: impl Into<String>, help: &str) -> KeyProb
 /// The next command of a client, for one replica.
 pub(crate) fn command(
     load: &Load,
-    field: Field,
     popularity: Option<&Popularity>,
     turn: Turn,
     dice: &mut Dice<'_>,
@@ -178,8 +149,9 @@ pub(crate) fn command(
         (turn.client, *load.script.get(usize::try_from(turn.nth).ok()?)?)
     };
     let id = DocumentId::numbered(id);
+    let field = load.field.unwrap_or(Field::Register);
     let member = |nth, value: String| format!("\"{}\":{value}", field.key(nth));
-    Some(match ask {
+    let command = match ask {
         Ask::Put => {
             let members: Vec<String> =
                 (0..u64::from(load.fields)).map(|nth| member(nth, field.put(load.bytes, dice))).collect();
@@ -194,7 +166,9 @@ pub(crate) fn command(
         Ask::Delete => Command::DeleteDocument { collection, id, expected: None },
         Ask::Get => Command::GetDocument { collection, id },
         Ask::Page => Command::ReadCollection { collection, query: Query { limit: PAGE, ..Query::default() } },
-    })
+    };
+    let copies = if command.is_read() { load.read_copies } else { load.write_copies };
+    Some(if copies == 1 { command } else { Command::WriteCopies { command: Box::new(command), copies } })
 }
 
 fn draw_document(load: &Load, popularity: Option<&Popularity>, dice: &mut Dice<'_>) -> u64 {

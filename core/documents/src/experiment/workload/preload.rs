@@ -117,8 +117,7 @@ impl Replica {
 
     fn document(&self, place: u64, stamp: Stamp, body: &Json, schema: &Schema) -> Option<DocumentState> {
         let (id, limits) = (DocumentId::numbered(place), *self.store.limits());
-        DocumentState::put(None, body, &WriteContext { id, schema, limits: &limits, stamp, has_past: false })
-            .ok()
+        DocumentState::put(None, body, &WriteContext::new(id, schema, &limits, stamp)).ok()
     }
 
     fn put_in_place(&mut self, name: &Name, place: u64, state: DocumentState, cx: &mut Context<'_, Self>) {

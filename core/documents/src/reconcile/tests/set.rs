@@ -88,7 +88,7 @@ proptest! {
         let mut back = set_of(order, entries.iter().rev());
         back.insert(&entry(1_000, 1, 1), &[]);
         back.remove(entry(1_000, 1, 1).id);
-        prop_assert_eq!(postcard::to_allocvec(&forth), postcard::to_allocvec(&back));
+        prop_assert_eq!(postcard::to_vec(&forth), postcard::to_vec(&back));
     }
 }
 

@@ -9,8 +9,7 @@ use seedbed_contract::{Context, NodeId};
 
 use super::exchange::Exchange;
 use crate::reconcile::WRITERS_MAX;
-use crate::replica::wire::{self, Body, FormerWrites};
-use crate::replica::{Replica, SessionId, SyncIndex};
+use crate::replica::{FormerWrites, Message, Replica, SessionId, SyncIndex};
 use crate::store::Record;
 use crate::{Name, Stamp};
 
@@ -48,7 +47,10 @@ impl Replica {
         let channel = self.channel(exchange.peer);
         if channel.knows_former_writes.insert(collection.clone()) || channel.may_have_lent {
             let writes = FormerWrites { epoch: exchange.epoch, claimed, confirmed };
-            cx.send(exchange.peer, wire::former_writes(id, collection, self.catalogue, &writes));
+            cx.send(
+                exchange.peer,
+                Message::FormerWrites { session: id, collection, catalogue: self.catalogue, writes },
+            );
         }
     }
 
@@ -57,12 +59,9 @@ impl Replica {
         from: NodeId,
         session: SessionId,
         collection: &Name,
-        body: Body<'_>,
+        FormerWrites { epoch, mut claimed, mut confirmed }: FormerWrites,
         cx: &mut Context<'_, Self>,
     ) {
-        let Some(FormerWrites { epoch, mut claimed, mut confirmed }) = body.read() else {
-            return self.note_refusal(from, "a malformed list of the writes of former members".into(), cx);
-        };
         // The message may be meant for an earlier life, which had other documents. Or it has overtaken the end of its session.
         let is_early = self.exchanges.get(&session).is_some_and(|exchange| exchange.peer == from);
         let has_synced = |index: &&SyncIndex| index.epoch == epoch && (is_early || index.met.contains(&from));

@@ -30,7 +30,7 @@ use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Context, NodeId};
 
 use super::handover::{BATCH_BYTES, BATCH_MAX};
-use crate::replica::wire::{self, Body, Decoded, Horizon, ReviewPage, ReviewRequest};
+use crate::replica::messages::{Horizon, ReviewPage, ReviewRequest};
 use crate::replica::{Message, Replica, SessionId};
 use crate::store::Change;
 use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
@@ -105,14 +105,14 @@ impl Reviews {
     pub(in crate::replica) fn block(&self, member: NodeId, message: &Message) -> bool {
         self.separate(member)
             && !matches!(
-                wire::decode(message),
-                Decoded::Review { .. }
-                    | Decoded::ReviewAnswer { .. }
-                    | Decoded::LinkProbe(_)
-                    | Decoded::Announcement
-                    | Decoded::Ordinary(
-                        Message::Clock { .. } | Message::Closed { .. } | Message::Kept { .. }
-                    )
+                message,
+                Message::Review { .. }
+                    | Message::ReviewAnswer { .. }
+                    | Message::LinkProbe { .. }
+                    | Message::Announcement
+                    | Message::Clock { .. }
+                    | Message::Closed { .. }
+                    | Message::Kept { .. }
             )
     }
 
@@ -261,7 +261,7 @@ impl Replica {
             }
         };
         self.channel(member).may_have_lent = self.is_mended;
-        cx.send_now(member, wire::review(id, collection, self.catalogue, &request));
+        cx.send_now(member, Message::Review { id, collection, catalogue: self.catalogue, request });
     }
 
     /// The horizons for the review of a member, in the order of their collections.
@@ -311,12 +311,9 @@ impl Replica {
         &mut self,
         from: NodeId,
         id: SessionId,
-        body: Body<'_>,
+        ReviewRequest { horizons, after, is_refused }: ReviewRequest,
         cx: &mut Context<'_, Self>,
     ) {
-        let Some(ReviewRequest { horizons, after, is_refused }) = body.read() else {
-            return self.note_refusal(from, "a malformed request for a review".into(), cx);
-        };
         self.borrow_missed(from, &horizons, cx);
         let is_repeated = self.reviews.reviewers.insert(from, id) == Some(id);
         let mut missed = horizons.iter().filter(|horizon| self.was_away_at(horizon));
@@ -329,7 +326,7 @@ impl Replica {
             // The first answer may still be on the link. The member asks again.
             return self.probe(from, cx);
         }
-        self.channel(from).long_answer_end = self.transmit(from, wire::review_answer(id, page.as_ref()), cx);
+        self.channel(from).long_answer_end = self.transmit(from, Message::ReviewAnswer { id, page }, cx);
     }
 
     /// Reviews the other members anew if this replica has missed one of these horizons.
@@ -403,23 +400,20 @@ impl Replica {
         &mut self,
         from: NodeId,
         id: SessionId,
-        body: Body<'_>,
+        page: Option<ReviewPage>,
         cx: &mut Context<'_, Self>,
     ) {
         let Some(review) = self.reviews.open.get_mut(&from).filter(|review| review.id == id) else { return };
-        let stage = match body.read::<Option<ReviewPage>>() {
-            None => return self.note_refusal(from, "a malformed answer to a review".into(), cx),
+        let stage = match page {
             // The member has synced that collection with another one. The later collections are still unread.
-            Some(None) if matches!(review.stage, Stage::Refused(_)) => Stage::Reading(None),
-            Some(None) => return self.end_review(from, cx),
+            None if matches!(review.stage, Stage::Refused(_)) => Stage::Reading(None),
+            None => return self.end_review(from, cx),
             // This replica cannot judge yet, and asks again in each round.
-            Some(Some(page))
-                if self.reviews.borrowed.get(&page.collection).is_some_and(|it| it.concerns(from)) =>
-            {
+            Some(page) if self.reviews.borrowed.get(&page.collection).is_some_and(|it| it.concerns(from)) => {
                 review.waits = review.waits.saturating_add(1);
                 return;
             }
-            Some(Some(ReviewPage { collection, documents })) => {
+            Some(ReviewPage { collection, documents }) => {
                 if !documents
                     .iter()
                     .all(|(id, state)| self.check_decidable(from, &collection, *id, state, cx))

@@ -202,7 +202,7 @@ impl Replica {
         let (mut pushes, mut changes, mut bytes) = (Vec::new(), Vec::new(), 0);
         for (name, state) in self.store.collection_states() {
             // Writing to memory fails only if there is none left.
-            let size = postcard::to_allocvec(&(name, state)).map_or(0, |bytes| bytes.len());
+            let size = postcard::to_vec(&(name, state)).map_or(0, |bytes| bytes.len());
             if !changes.is_empty() && bytes + size > CATALOGUE_BYTES {
                 pushes.push(std::mem::take(&mut changes));
                 bytes = 0;
@@ -210,7 +210,6 @@ impl Replica {
             bytes += size;
             changes.push(Change::Collection { name: name.clone(), state: state.clone() });
         }
-        // An empty push would announce a long message.
         if !changes.is_empty() {
             pushes.push(changes);
         }
@@ -223,7 +222,7 @@ impl Replica {
     pub(crate) fn fingerprint(&self) -> u64 {
         let all: Vec<_> = self.store.collection_states().collect();
         // Writing to memory fails only if there is none left.
-        let bytes = postcard::to_allocvec(&all).unwrap_or_default();
+        let bytes = postcard::to_vec(&all).unwrap_or_default();
         blake3::hash(&bytes).as_bytes().first_chunk().copied().map_or(0, u64::from_le_bytes)
     }
 

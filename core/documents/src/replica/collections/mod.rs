@@ -114,7 +114,8 @@ impl Replica {
         let known = self.conflicts.replaced.remove(name);
         // Of several, the schema with the maximum number of fields is the one that an owner misses.
         let losers = [&known, &own.created, &other.created].into_iter().flatten().filter(|it| has_lost(it));
-        let loser = losers.max_by_key(|(stamp, schema)| (schema.fields().count(), *stamp)).cloned();
+        let merged_fields = |schema: &Schema| schema.fields().count() - schema.atomic_fields().count();
+        let loser = losers.max_by_key(|(stamp, schema)| (merged_fields(schema), *stamp)).cloned();
         let is_news = loser.is_some() && loser != known;
         self.conflicts.replaced.extend(loser.map(|loser| (name.clone(), loser)));
         is_news

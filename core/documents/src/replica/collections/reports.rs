@@ -1,6 +1,6 @@
 //! What a deployed replica tells its operator, in its status and in its log.
 
-use seedbed_contract::__private::LogLine;
+use seedbed_contract::declarations::LogLine;
 use serde_json::{Map, Value, json};
 
 use super::Discarded;
@@ -61,8 +61,8 @@ fn as_option(schema: &Schema) -> Value {
         FieldKind::MultiValue => (path, "multi_value"),
         FieldKind::Counter => (path, "counter"),
         FieldKind::Set => (path, "set"),
+        FieldKind::Atomic => (path, "atomic"),
     });
-    let kinds = kinds.chain(schema.atomic_fields().map(|path| (path, "atomic")));
     let fields: Map<String, Value> = kinds.map(|(path, kind)| (path.to_string(), kind.into())).collect();
     let deletes = if schema.deletes() == Deletes::Win { "win" } else { "yield_to_updates" };
     json!({ "deletes": deletes, "fields": fields })

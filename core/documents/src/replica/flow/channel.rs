@@ -6,8 +6,8 @@
 
 use std::collections::VecDeque;
 
-use seedbed_contract::__private::time_at_min_rate;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::progress::time_at_min_rate;
 use seedbed_contract::{Duration, Time};
 
 use crate::Name;

@@ -1,6 +1,6 @@
 //! Flow control: keeps the queue to each member short, and tells a narrow link from a lost message.
 //!
-//! It uses two messages that have no effect on a replica of any release:
+//! It uses two messages:
 //!
 //! - The answer to a *probe* tells the [`Channel`] that the bytes before it have left the link.
 //! - An *announcement* precedes a long message, so that the receiver knows why it hears nothing.
@@ -11,7 +11,7 @@ pub(super) mod channel;
 
 use seedbed_contract::{Context, NodeId, Time, Wire};
 
-use super::{Message, Replica, wire};
+use super::{Message, Replica};
 use channel::{Channel, LONG, MarkNumber, Position};
 
 impl Replica {
@@ -36,7 +36,7 @@ impl Replica {
             if !self.channel(to).is_moving(cx.now) {
                 self.send_probe(to, cx);
             }
-            cx.send(to, wire::announcement());
+            cx.send(to, Message::Announcement);
         }
         // A blocked message counts as lost, so whatever waits for it is repeated.
         let is_blocked = self.reviews.block(to, &message);
@@ -46,7 +46,7 @@ impl Replica {
             channel.writes_end = end;
         }
         if let Message::Keep { write, .. } = &message {
-            channel.mark(wire::mark_of(*write), bytes, cx.now);
+            channel.mark(write.mark, bytes, cx.now);
         }
         if !is_blocked {
             cx.send(to, message);
@@ -67,7 +67,7 @@ impl Replica {
     fn send_probe(&mut self, to: NodeId, cx: &mut Context<'_, Self>) {
         let number = self.next_mark();
         self.channel(to).mark(number, 0, cx.now);
-        cx.send(to, wire::link_probe(number));
+        cx.send(to, Message::LinkProbe { mark: number });
     }
 
     /// The numbers of each life begin at a random place, so that a late answer to an earlier life confirms nothing.

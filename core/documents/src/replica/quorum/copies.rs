@@ -14,10 +14,10 @@ use super::delivery::{Deliveries, Delivery, Stage, TICK};
 use super::repair::{Attempt, document_of};
 use crate::Refusal;
 use crate::reconcile::Method;
+use crate::replica::Replica;
 use crate::replica::anti_entropy::handover::{BATCH_BYTES, BATCH_MAX};
 use crate::replica::flow::channel::{MarkNumber, PATIENCE};
-use crate::replica::messages::{Command, Message, Reply, Timer};
-use crate::replica::{Replica, wire};
+use crate::replica::messages::{Command, Message, Reply, Timer, WriteId};
 use crate::store::Change;
 
 /// The maximum number of clients that wait for other replicas.
@@ -183,7 +183,8 @@ impl Replica {
         {
             let part = self.parts.get(&number).expect("a queue holds only open parts");
             let is_attempt = self.pending.get(&part.write).is_some_and(|write| write.attempt.is_some());
-            let end = self.transmit(member, wire::keep(number, part.changes.clone(), is_attempt), cx);
+            let write = WriteId { mark: number, asks_for_unseen: is_attempt };
+            let end = self.transmit(member, Message::Keep { write, changes: part.changes.clone() }, cx);
             let delivery = self.delivery(number, member).expect("the part was queued for this member");
             delivery.on_sent(end, cx.now);
         }
@@ -241,12 +242,12 @@ impl Replica {
     pub(in crate::replica) fn on_keep(
         &mut self,
         from: NodeId,
-        write: CommandId,
+        write: WriteId,
         changes: Vec<Change>,
         cx: &mut Context<'_, Self>,
     ) {
         // The sender gives these changes to all members itself, so nobody passes them on.
-        if wire::mark_of(write) != write.0 && self.is_mended {
+        if write.asks_for_unseen && self.is_mended {
             self.keep_attempt(from, write, changes, cx);
         } else if self.merge_changes(from, changes, cx).is_whole {
             cx.send(from, Message::Kept { write });
@@ -258,12 +259,11 @@ impl Replica {
         &mut self,
         from: NodeId,
         number: MarkNumber,
-        body: wire::Body<'_>,
+        unseen: Vec<Change>,
         cx: &mut Context<'_, Self>,
     ) {
         if let Some(id) = self.parts.get(&number).map(|part| part.write) {
             // What this replica cannot merge may be the very write that its own must exceed.
-            let Some(unseen) = body.read::<Vec<Change>>() else { return };
             if !self.merge_changes(from, unseen.clone(), cx).is_whole {
                 return;
             }

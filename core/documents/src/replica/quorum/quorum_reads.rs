@@ -12,8 +12,7 @@ use super::delivery::{Deliveries, Delivery, Stage, TICK};
 use crate::reconcile::Method;
 use crate::replica::Replica;
 use crate::replica::flow::channel::{LONG, PATIENCE};
-use crate::replica::messages::{Command, Reply, SessionId, Timer};
-use crate::replica::wire::{self, Body, Fetch, FetchRequest};
+use crate::replica::messages::{Command, Message, QuorumRequest, Reply, SessionId, Timer};
 use crate::store::Change;
 use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
 
@@ -97,8 +96,9 @@ impl Replica {
         let PendingRead { collection, document, .. } = self.reads.get(&read).expect("the read is pending");
         let known = self.store.state(collection.as_str(), *document).map(DocumentState::hash);
         let epoch = self.indexes.get(collection).map_or(Stamp::ZERO, |index| index.epoch);
-        let fetch = Fetch { document: *document, known };
-        let request = wire::quorum_read(read, collection.clone(), epoch, self.catalogue, &fetch);
+        let (collection, catalogue) = (collection.clone(), self.catalogue);
+        let request = QuorumRequest { collection, epoch, catalogue, document: *document, known };
+        let request = Message::QuorumRead { read, request };
         let bytes = request.size();
         for &member in members {
             let end = self.channel(member).note_sent(bytes);
@@ -116,16 +116,13 @@ impl Replica {
     pub(in crate::replica) fn on_quorum_read(
         &mut self,
         from: NodeId,
-        request: FetchRequest<'_>,
+        read: SessionId,
+        request: QuorumRequest,
         cx: &mut Context<'_, Self>,
     ) {
-        let FetchRequest { read, collection, catalogue, body } = request;
-        let Some(Fetch { document, known }) = body.read() else {
-            self.note_refusal(from, "a malformed request for a document".into(), cx);
-            return self.decline(from, read, cx);
-        };
+        let QuorumRequest { collection, catalogue, document, known, .. } = request;
         let mut changes = Vec::new();
-        if let Some((_, state)) = self.store.collection_states().find(|(name, _)| *name == collection) {
+        if let Some((_, state)) = self.store.collection_states().find(|(name, _)| **name == collection) {
             // The creation or deletion of the collection is a write that the coordinator may lack, too.
             if catalogue != self.catalogue {
                 changes.push(Change::Collection { name: collection.clone(), state: state.clone() });
@@ -139,7 +136,7 @@ impl Replica {
                 state: own.clone(),
             }));
         }
-        let answer = wire::quorum_answer(read, &changes);
+        let answer = Message::QuorumAnswer { read, changes };
         let is_long = answer.size() >= LONG;
         if is_long && !self.channel(from).has_room_for_answer(cx.now) {
             // The coordinator asks again. By then, an earlier answer may have given it the same state.
@@ -156,16 +153,12 @@ impl Replica {
         &mut self,
         from: NodeId,
         read: SessionId,
-        body: Body<'_>,
+        changes: Vec<Change>,
         cx: &mut Context<'_, Self>,
     ) {
         if self.read_delivery(read, from).is_none() {
             return;
         }
-        let Some(changes) = body.read() else {
-            self.note_refusal(from, "a malformed answer to a request for a document".into(), cx);
-            return self.on_fetch_refused(from, read);
-        };
         // What this replica cannot merge may be the very write that the client must see.
         if !self.merge_changes(from, changes, cx).is_whole {
             return self.on_fetch_refused(from, read);

@@ -9,10 +9,10 @@
 //! An attempt cannot be taken back. So the coordinator refuses only one that the merge has dropped.
 
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::{CommandId, Context, Json, NodeId, Wire};
+use seedbed_contract::{Context, Json, NodeId, Wire};
 
 use crate::replica::messages::{Command, Message, Reply, SessionId};
-use crate::replica::{Replica, wire};
+use crate::replica::{Replica, WriteId};
 use crate::store::{Change, Store, own_id};
 use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
 
@@ -104,7 +104,7 @@ impl Replica {
     pub(super) fn keep_attempt(
         &mut self,
         from: NodeId,
-        write: CommandId,
+        write: WriteId,
         changes: Vec<Change>,
         cx: &mut Context<'_, Self>,
     ) {
@@ -146,9 +146,11 @@ impl Replica {
         if unseen.is_empty() {
             return cx.send(from, Message::Kept { write });
         }
-        let answer = wire::quorum_answer(SessionId { opener: from, number: wire::mark_of(write) }, &unseen);
+        let is_short = unseen.len() <= 2;
+        let answer =
+            Message::QuorumAnswer { read: SessionId { opener: from, number: write.mark }, changes: unseen };
         // A link takes no longer message. Without a confirmation, the client learns that the outcome is unknown.
-        if unseen.len() <= 2 || answer.size() <= self.store.limits().merged_state_bytes.into() {
+        if is_short || answer.size() <= self.store.limits().merged_state_bytes.into() {
             self.transmit(from, answer, cx);
         }
     }

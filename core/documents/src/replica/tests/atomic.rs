@@ -52,12 +52,12 @@ fn schemas_keep_their_bytes_and_refuse_overlaps() {
     let kinds = [("/a", FieldKind::MultiValue), ("/b", FieldKind::Set), ("/c/n", FieldKind::Counter)];
     let released = (Deletes::Win, kinds.map(|(path, kind)| (path.parse().unwrap(), kind)).to_vec());
     let plain = Schema::try_from(released.clone()).unwrap();
-    assert_eq!(postcard::to_allocvec(&plain), postcard::to_allocvec(&released));
+    assert_eq!(postcard::to_vec(&plain), postcard::to_vec(&released));
     assert_eq!(serde_json::to_string(&plain).unwrap(), serde_json::to_string(&released).unwrap());
     for wrong in ["", "/_id", "/a", "/a/x", "/c", "/c/*"] {
         assert!(plain.clone().with_atomic([wrong.parse().unwrap()]).is_err(), "{wrong}");
     }
     assert!(schema(&["/m/*/s", "/m/a"]).is_err());
     let atomic = plain.with_atomic(["/c/s".parse().unwrap()]).unwrap();
-    assert_eq!(postcard::from_bytes(&postcard::to_allocvec(&atomic).unwrap()), Ok(atomic));
+    assert_eq!(postcard::from_bytes(&postcard::to_vec(&atomic).unwrap()), Ok(atomic));
 }

@@ -84,7 +84,7 @@ fn garbled(message: &Message, seed: u64) -> Option<Message> {
 }
 
 fn damaged<T: Serialize + DeserializeOwned>(value: &T, seed: u64) -> Option<T> {
-    let mut bytes = postcard::to_allocvec(value).ok()?;
+    let mut bytes = postcard::to_vec(value).ok()?;
     let mut draw = seed;
     for _ in 0..=seed % 3 {
         draw = draw.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);

@@ -13,11 +13,10 @@ fn many_collections_are_told_in_several_messages() {
         assert!(!matches!(net.ask(A, create), Reply::Refused(_)));
     }
     net.with(A, |replica, cx| replica.send_catalogue(NodeId(B as u32), 0, cx));
-    let is_catalogue =
-        |message: &Message| matches!(message, Message::Push { changes } if !changes.is_empty());
+    let is_catalogue = |message: &Message| matches!(message, Message::Push { .. });
     assert_eq!(net.queue.iter().filter(|(_, _, message)| is_catalogue(message)).count(), 2);
     for (_, _, message) in &net.queue {
-        assert!(postcard::to_allocvec(message).unwrap().len() <= (1 << 20) + 16);
+        assert!(postcard::to_vec(message).unwrap().len() <= (1 << 20) + 16);
     }
     net.deliver(&mut |_, message| Some(message));
     assert_eq!(net.nodes[B].store().collections().count(), 20);

@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::Schema;
-use crate::replica::wire::{self, Decoded};
 
 const READ: CommandId = CommandId(u64::MAX);
 const C: usize = 2;
@@ -125,8 +124,8 @@ fn a_lost_request_or_answer_is_retransmitted() {
         net.put(B, 1, r#"{"b":1}"#);
         let mut sent = 0;
         let reply = read(&mut net, get(1), 2, &mut |from, message| {
-            let may_be_lost = from == loser
-                && matches!(wire::decode(&message), Decoded::QuorumRead(_) | Decoded::QuorumAnswer { .. });
+            let may_be_lost =
+                from == loser && matches!(message, Message::QuorumRead { .. } | Message::QuorumAnswer { .. });
             sent += usize::from(may_be_lost);
             (!may_be_lost || sent > 3).then_some(message)
         });
@@ -143,17 +142,19 @@ fn a_state_that_cannot_be_merged_is_no_answer() {
     assert_eq!(read(&mut net, get(1), 2, &mut delivers), Reply::FewerCopies { have: 1, copies: 2 });
 }
 
-/// A member of an earlier release takes the request for a malformed session.
+/// A member takes a malformed request for a malformed session.
 #[test]
 fn a_member_that_refuses_the_request_is_asked_once_and_does_not_count() {
     let mut net = three();
     let mut asked = 0;
-    let reply = read(&mut net, get(1), 2, &mut |_, mut message| {
-        if let Message::Open { body, .. } = &mut message {
-            asked += 1;
-            body[0] = u8::MAX;
-        }
-        Some(message)
+    let reply = read(&mut net, get(1), 2, &mut |_, message| {
+        let Message::QuorumRead { .. } = message else { return Some(message) };
+        asked += 1;
+        let mut bytes = postcard::to_vec(&message).unwrap();
+        // The body ends with an optional hash of 32 bytes.
+        let tag_of_option = bytes.len() - 33;
+        bytes[tag_of_option] = u8::MAX;
+        Some(postcard::from_bytes(&bytes).unwrap())
     });
     assert_eq!((reply, asked), (Reply::FewerCopies { have: 1, copies: 2 }, 2));
 }

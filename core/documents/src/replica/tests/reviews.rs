@@ -4,7 +4,6 @@ use super::settling::{
     collects_at_next_patch, settle, tell_members, with_concurrent_removal, with_unconfirmed_tombstone,
 };
 use super::*;
-use crate::replica::wire::FormerWrites;
 
 const C: usize = 2;
 const ALL: [usize; 3] = [A, B, C];
@@ -122,7 +121,7 @@ fn an_earlier_release_syncs_until_it_brings_an_undecidable_document() {
     let mut net = with_forgotten_removal();
     let voters = ALL.iter().map(|node| NodeId(*node as u32)).collect();
     net.step(A, Input::Members(Members { epoch: 1, voters, others: Arc::new([]) }));
-    let (_, _, Message::Open { session, catalogue, .. }) = net.queue.pop_front().unwrap() else {
+    let (_, _, Message::Review { id: session, catalogue, .. }) = net.queue.pop_front().unwrap() else {
         panic!("a review")
     };
     let message = Message::Closed { session, catalogue };
@@ -185,7 +184,12 @@ fn nobody_can_speak_for_a_present_member() {
     net.put(B, 1, "{}");
     let write = vec![net.state(B, 1).version()];
     let lie = FormerWrites { epoch: Stamp::ZERO, claimed: write.clone(), confirmed: write };
-    let message = wire::former_writes(SessionId { opener: NodeId(LIAR as u32), number: 0 }, name(), 0, &lie);
+    let message = Message::FormerWrites {
+        session: SessionId { opener: NodeId(LIAR as u32), number: 0 },
+        collection: name(),
+        catalogue: 0,
+        writes: lie,
+    };
     net.step(A, Input::Message { from: NodeId(LIAR as u32), message, blob: None });
     settle(&mut net, &ALL);
     assert!(ALL.iter().all(|node| net.holds(*node, 1)));

@@ -44,7 +44,7 @@ fn the_feed_tells_the_names_of_deleted_documents() {
         changes.into_iter().map(|it| (it.name.unwrap(), it.state)).collect::<Vec<_>>()
     };
     assert_eq!(told(&store), [("alice".into(), None), ("bob".into(), None)]);
-    let bytes = postcard::to_allocvec(&store).unwrap();
+    let bytes = postcard::to_vec(&store).unwrap();
     assert_eq!(told(&postcard::from_bytes(&bytes).unwrap()), told(&store));
     store.put(BOOKS, named("alice"), &json(r#"{"_id":"alice","a":1}"#), None, wall(3)).unwrap();
     assert_eq!(body(&store, "alice"), json(r#"{"_id":"alice","a":1}"#));

@@ -199,14 +199,14 @@ proptest! {
                 _ => here.create_collection(&name(BOOKS), Schema::default(), wall).ok(),
             };
             if let Some(record) = record {
-                let record: Record = postcard::from_bytes(&postcard::to_allocvec(&record).unwrap()).unwrap();
+                let record: Record = postcard::from_bytes(&postcard::to_vec(&record).unwrap()).unwrap();
                 replayed[at].restore(&record);
                 restored[at].restore(&record);
             }
         }
         prop_assert_eq!(&stores, &replayed);
         prop_assert_eq!(&stores, &restored);
-        let bytes = postcard::to_allocvec(&stores[0]).unwrap();
+        let bytes = postcard::to_vec(&stores[0]).unwrap();
         prop_assert_eq!(&postcard::from_bytes::<Store>(&bytes).unwrap(), &stores[0]);
         let [one, other] = &mut stores;
         tell(one, other);

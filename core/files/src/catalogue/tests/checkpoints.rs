@@ -37,7 +37,7 @@ fn the_pages_restore_the_whole_catalogue() {
     assert_eq!(pages.len(), 3);
     let mut loaded = Catalogue::default();
     assert!(pages.iter().all(|page| loaded.load(page)));
-    assert!(postcard::to_allocvec(&loaded) == postcard::to_allocvec(&saved));
+    assert!(postcard::to_vec(&loaded) == postcard::to_vec(&saved));
 }
 
 /// Disks hold these bytes, and replicas with different programs compare their hash.

@@ -192,5 +192,5 @@ fn the_pages_restore_buckets_and_multipart_uploads() {
     store.apply(Entry::Hold(Duration::from_secs(30))).unwrap();
     let mut loaded = Catalogue::default();
     assert!(checkpoints::pages(&mut store.catalogue).iter().all(|page| loaded.load(page)));
-    assert!(postcard::to_allocvec(&loaded) == postcard::to_allocvec(&store.catalogue));
+    assert!(postcard::to_vec(&loaded) == postcard::to_vec(&store.catalogue));
 }

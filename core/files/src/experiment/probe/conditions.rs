@@ -1,7 +1,7 @@
 //! Judges the conditions of the store. Each asks something of every chunk. [`is_met`] looks at all of them, and [`Conditions`] only at
 //! those that may have changed since they last passed.
 
-use seedbed_contract::__private::{CachedCondition, Scan, Summary};
+use seedbed_contract::cached_condition::{CachedCondition, Scan, Summary};
 use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::{BlobId, NodeId, unknown_condition};
 

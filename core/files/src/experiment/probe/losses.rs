@@ -1,7 +1,6 @@
 //! The two ways in which files are lost: with their catalogue, and with their chunks.
 
 use seedbed_contract::{Findings, Metric, NodeId};
-use seedbed_core_log::__private::has_entries;
 
 use super::ledger::Ledger;
 use super::{World, intact, live, suffice};
@@ -17,7 +16,7 @@ pub(super) const METRIC: Metric = Metric::number(
 pub(super) fn is_catalogue_erased(config: &Config, view: World<'_>) -> bool {
     let may_have_it =
         |voter: &NodeId| !view.is_up(*voter) && (!view.lost_data(*voter) || view.has_old_copy(*voter));
-    !config.log.voters.iter().any(may_have_it) && live(view).all(|(_, state)| !has_entries(&state.log))
+    !config.log.voters.iter().any(may_have_it) && live(view).all(|(_, state)| !state.log.has_entries())
 }
 
 /// Sets [`METRIC`]. Returns the number of files that all catalogues have had.

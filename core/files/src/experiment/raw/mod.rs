@@ -7,7 +7,6 @@ mod rebuilds;
 
 use seedbed_contract::raw::{RawTable, RawWriter, Rows};
 use seedbed_contract::{BlobId, NodeId, Observation, RunEvent, View};
-use seedbed_core_log::__private::has_entries;
 
 use self::answers::Answers;
 use self::disks::Disks;
@@ -89,12 +88,12 @@ impl RawWriter<Files> for FilesWriter {
                 self.listing.finish(view.now(), rows);
                 for &node in self.listing.config.log.voters.iter() {
                     let on_disk = !view.lost_data(node) || view.has_old_copy(node);
-                    let has_log = view.state(node).map_or(on_disk, |state| has_entries(&state.log));
+                    let has_log = view.state(node).map_or(on_disk, |state| state.log.has_entries());
                     rows.write(&VOTERS, &[node.into(), has_log.into()]);
                 }
             }
             Observation::Sent { from, to, message } => self.rebuilds.on_sent(from, to, message, view, rows),
-            Observation::Links | Observation::Healed => {}
+            _ => {}
         }
     }
 

@@ -1,4 +1,4 @@
-//! The commands of clients, with the keys of `[workload.command]` for which the frozen [`Load`] has no fields.
+//! The commands of clients.
 
 pub(crate) mod assembly;
 pub(crate) mod client;
@@ -10,16 +10,17 @@ pub(crate) mod turns;
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::{Popularity, Preloading};
+use seedbed_contract::popularity::Popularity;
 use seedbed_contract::settings::{Bytes, Node, Probability, Problem, Problems, Setting, Shape, Span, Value};
 use seedbed_contract::users::{Grant, Level, Names};
-use seedbed_contract::{CommandGenerator, Dice, NodeId, Turn, WorkloadSetup, settings};
+use seedbed_contract::workload_keys::Preloading;
+use seedbed_contract::{CommandGenerator, Dice, NodeId, Turn, WorkloadSetup};
 
 use crate::chunking::Chunking;
 use crate::{
     Assignment, CHUNK, Command, Condition, Config, Entry, Files, Load, Query, Share, Viewer, check_name,
 };
-use corpus::{Corpus, CorpusFile, Edits, Generated, Manifest, Pieces, SEED_BITS};
+use corpus::{Corpus, CorpusFile, Generated, Manifest, Pieces, SEED_BITS};
 
 /// A chunker is tried on this many bytes before the runs, so that most of its mistakes are errors of the scenario.
 const TRIED_BYTES: u64 = 2 * CHUNK as u64;
@@ -30,26 +31,10 @@ const FOLDER: &str = "versions";
 /// A node registers at its next heartbeat once there is a leader, and the gateways hear of it at theirs.
 const HEARTBEATS_TO_REGISTER: u64 = 4;
 
-settings! {
-    /// The commands of clients: first uploads, then a mix in which the rest are downloads.
-    struct Keys {
-        /// The keys of the frozen type.
-        load: Load, flat;
-        /// Instead of `files` and `sizes`: your own files or folders, the oldest version first. Clients upload each file of each
-        /// version once, as `versions/1/NAME` and so on. Then they stop, unless a share of other commands is set.
-        versions: Vec<String> = Vec::new(), in 0..=10_000;
-        /// The same with generated versions of one file.
-        edits: Option<Edits> = None;
-        /// If true, all files are stored before the clients start. That takes no bandwidth, and counts as no request.
-        stored: bool = false;
-        /// The exponent of Zipf's law, by which commands draw their files. With 0, all are equally popular.
-        zipf: f64 = 0.0, in 0.0..=10.0;
-    }
-}
-
 /// The commands of one workload.
+#[derive(Default)]
 pub(crate) struct Workload {
-    keys: Keys,
+    load: Load,
     /// None with `files` and `sizes`.
     corpus: Option<Arc<Corpus>>,
     /// None if all files are equally popular.
@@ -69,27 +54,16 @@ pub(crate) struct FileSets {
 /// A key, and what is wrong with it.
 type KeyProblem = (&'static str, Box<Problem>);
 
-impl Default for Workload {
-    fn default() -> Self {
-        Self {
-            keys: Keys { load: Load::default(), versions: Vec::new(), edits: None, stored: false, zipf: 0.0 },
-            corpus: None,
-            popularity: None,
-            set: 0,
-        }
-    }
-}
-
 impl Setting for Workload {
     fn shape() -> Shape {
-        Keys::shape()
+        Load::shape()
     }
 
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
-        let keys = Keys::read(node, problems)?;
+        let load = Load::read(node, problems)?;
         let written = |key: &&str| node.table().is_some_and(|table| table.find(key).is_some());
         let source =
-            if keys.versions.is_empty() { keys.edits.as_ref().map(|_| "edits") } else { Some("versions") };
+            if load.versions.is_empty() { load.edits.as_ref().map(|_| "edits") } else { Some("versions") };
         if let Some(source) = source
             && let Some(other) =
                 ["edits", "files", "sizes", "views"].into_iter().filter(written).find(|key| *key != source)
@@ -98,24 +72,24 @@ impl Setting for Workload {
             problems.push(Problem::new(node.span, message).help("remove one of the two keys"));
             return None;
         }
-        if keys.load.views.is_some() && (keys.stored || keys.zipf > 0.0) {
+        if load.views.is_some() && (load.stored || load.zipf > 0.0) {
             problems.push(
                 Problem::new(node.span, "with `views`, there are no files for `stored` or `zipf`")
                     .help("remove these keys"),
             );
             return None;
         }
-        Some(Self { keys, corpus: None, popularity: None, set: 0 })
+        Some(Self { load, corpus: None, popularity: None, set: 0 })
     }
 
     fn write(&self) -> Option<Value> {
-        self.keys.write()
+        self.load.write()
     }
 }
 
 impl CommandGenerator<Files> for Workload {
     fn load(&self) -> Load {
-        let load = self.keys.load.clone();
+        let load = self.load.clone();
         let Some(corpus) = &self.corpus else { return load };
         // The real engine judges by these two keys whether the files fit on its disk.
         Load { files: 1, sizes: vec![Bytes(corpus.files.iter().map(|file| file.size).sum())], ..load }
@@ -123,19 +97,19 @@ impl CommandGenerator<Files> for Workload {
 
     fn prepare(&mut self, setup: WorkloadSetup<'_, Files>) -> Result<(), KeyProblem> {
         let FileSets { sizes, has_stored } = &setup.config.file_sets;
-        if self.keys.stored || *has_stored {
-            self.set = sizes.iter().position(|known| *known == self.keys.load.sizes).unwrap_or(sizes.len());
+        if self.load.stored || *has_stored {
+            self.set = sizes.iter().position(|known| *known == self.load.sizes).unwrap_or(sizes.len());
         }
         self.read_files(setup)?;
-        self.popularity = (self.keys.zipf > 0.0).then(|| Popularity::new(self.files(), self.keys.zipf));
+        self.popularity = (self.load.zipf > 0.0).then(|| Popularity::new(self.files(), self.load.zipf));
         Ok(())
     }
 
     fn configure(&self, config: &mut Config) -> bool {
         // Only later workloads read this.
-        config.file_sets.has_stored |= self.keys.stored;
+        config.file_sets.has_stored |= self.load.stored;
         if self.set == config.file_sets.sizes.len() {
-            config.file_sets.sizes.push(self.keys.load.sizes.clone());
+            config.file_sets.sizes.push(self.load.sizes.clone());
         }
         let Some(corpus) = &self.corpus else { return false };
         config.corpus = Some(Arc::clone(corpus));
@@ -143,7 +117,7 @@ impl CommandGenerator<Files> for Workload {
     }
 
     fn command(&self, load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Command> {
-        if self.keys.stored {
+        if self.load.stored {
             return self.numbered(load, self.files() + turn.number, dice);
         }
         let only_uploads =
@@ -156,7 +130,7 @@ impl CommandGenerator<Files> for Workload {
     }
 
     fn preloading(&self, config: &Config) -> Option<Preloading> {
-        self.keys.stored.then(|| Preloading {
+        self.load.stored.then(|| Preloading {
             items: self.files(),
             settling: config.parameters.heartbeat * HEARTBEATS_TO_REGISTER,
         })
@@ -164,7 +138,7 @@ impl CommandGenerator<Files> for Workload {
 
     fn preload_command(&self, item: Option<u64>, dice: &mut Dice<'_>) -> Option<Command> {
         match item {
-            Some(file) => self.numbered(&self.keys.load, file, dice),
+            Some(file) => self.numbered(&self.load, file, dice),
             // Any question needs a leader.
             None => Some(Query::Parts(0, 0).into()),
         }
@@ -173,7 +147,7 @@ impl CommandGenerator<Files> for Workload {
 
 impl Workload {
     fn read_files(&mut self, setup: WorkloadSetup<'_, Files>) -> Result<(), KeyProblem> {
-        let Keys { load, versions, edits, .. } = &self.keys;
+        let load @ Load { versions, edits, .. } = &self.load;
         let chunking = setup.config.chunking.as_ref();
         let folder = if load.multipart == Probability::NEVER { FOLDER } else { BUCKET };
         let corpus = match edits {
@@ -196,7 +170,7 @@ impl Workload {
     }
 
     fn files(&self) -> u64 {
-        self.corpus.as_ref().map_or(self.keys.load.files, |corpus| corpus.files.len() as u64)
+        self.corpus.as_ref().map_or(self.load.files, |corpus| corpus.files.len() as u64)
     }
 
     /// The first numbers are those of the uploads of all files.

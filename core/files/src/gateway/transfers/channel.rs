@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use seedbed_contract::__private::time_at_min_rate;
+use seedbed_contract::progress::time_at_min_rate;
 use seedbed_contract::{Blob, BlobId, Duration, NodeId, Time};
 use serde::Serialize;
 
@@ -144,7 +144,7 @@ impl Channel {
 
     /// Sends what fits into the window, and returns it.
     pub(super) fn send(&mut self, to: NodeId, parameters: &Parameters, cx: &mut Cx<'_>) -> Vec<BlobId> {
-        let configured = parameters.window_bytes();
+        let configured = parameters.window.0;
         let window =
             if to == cx.me { OWN_WINDOW } else { configured + self.pace.bytes_on_wire().min(configured) };
         let mut sent = Vec::new();

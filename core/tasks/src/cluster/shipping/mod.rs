@@ -3,8 +3,17 @@
 //! The leading hub orders each transfer from a node that has the data. It repeats the order as long as the worker reports that it
 //! lacks them. If several nodes have them, the worker repeats it instead, to one that it can reach. The simulator ignores a transfer
 //! that is under way or done, so a source keeps no state. A node keeps its data across a restart, unless its disk is erased.
+//!
+//! ```text
+//! hub: Ship --> a node with data: Data --> worker            worker: Progress --> hub: Resupply
+//! worker: Data (an output) --> origin: Returned              origin: Forward --> hub: Awaited, ForwardReply
+//! hub: Holders --> worker: Ship, Ping --> a holder: Pong     worker: Report --> hub
+//! ```
 
+pub(super) mod cargo;
 pub(super) mod origin;
+
+use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Blob, CommandId, Input, NodeId};
@@ -13,13 +22,13 @@ use super::hub_node::{HubNode, node};
 use super::machine::ReplicatedHub;
 use super::messages::{AssignedCopy, Command, Message, Record, Reply};
 use super::parameters::USUAL_RATE;
-use super::signal::{Cargo, Progress, Shipment, Signal, Terms, UploadTerms};
 use super::{Cluster, Config, Cx};
 use crate::hub::data::reports::DataReport;
 use crate::hub::data::sources::{DataId, DataSource, MissingData, OWN_RATE_TAG, Piece, ResolvedSources};
-use crate::hub::state::jobs::InputHolders;
+use crate::hub::encoding::RECEIVER;
 use crate::hub::{Capacity, CopyId, Event, Hub, TaskId};
 use crate::trust::Identity;
+use cargo::{Cargo, Progress, Shipment, Terms, UploadTerms};
 use origin::{Origin, Submission};
 
 /// The transfers that follow from one input of a hub.
@@ -104,13 +113,11 @@ impl Orders {
         for (worker, choices) in self.choices {
             let holders = choices.iter().flat_map(|(_, holders)| holders);
             let lives = holders.map(|holder| (*holder, machine.life((*holder).into()))).collect();
-            cx.send_now(worker, Signal::Holders { choices, lives }.into_message());
+            cx.send_now(worker, Message::Holders { choices, lives });
         }
         for (source, shipments) in self.shipments {
             match source {
-                DataSource::Node(holder) if holder != cx.me => {
-                    cx.send_now(holder, Signal::Ship(shipments).into_message())
-                }
+                DataSource::Node(holder) if holder != cx.me => cx.send_now(holder, Message::Ship(shipments)),
                 _ => shipments.into_iter().for_each(|shipment| shipment.send(cx)),
             }
         }
@@ -125,7 +132,7 @@ fn cargo(piece: Piece, worker: &Capacity) -> Cargo {
 
 impl Shipment {
     pub(super) fn send(self, cx: &mut Cx<'_>) {
-        cx.send_now(self.to, Signal::Data(self.cargo).into_message());
+        cx.send_now(self.to, Message::Data(self.cargo));
     }
 }
 
@@ -164,35 +171,35 @@ pub(super) fn assignment(hub: &Hub, copy: CopyId, me: NodeId, orders: &mut Order
         };
     }
     let (cores, ram) = (work.needs.cores, work.needs.ram);
-    Some(AssignedCopy { copy, call: terms.wrap(work.call), work: work.time, data: work.data, cores, ram })
+    let terms = (terms != Terms::default()).then(|| Box::new(terms));
+    Some(AssignedCopy {
+        copy,
+        call: Arc::clone(work.call),
+        work: work.time,
+        data: work.data,
+        cores,
+        ram,
+        terms,
+    })
 }
 
 /// Makes this node the origin of a command that offloads tasks, unless it has one. Returns whether it does offload.
 pub(super) fn claim_origin(command: &mut Command, me: NodeId, is_from_hub: bool) -> bool {
-    let Command::SubmitProfiled { tasks, profiles, .. } = command else { return false };
-    let Some(homes @ InputHolders { origin: Some(origin), .. }) =
-        InputHolders::from_profiles(profiles, tasks.len())
-    else {
-        return false;
-    };
-    if origin == InputHolders::RECEIVER {
-        InputHolders { origin: Some(me), is_from_hub, ..homes }.append_to(profiles, tasks.len());
+    let Command::SubmitProfiled { inputs: Some(inputs), .. } = command else { return false };
+    let holders = &mut inputs.holders;
+    if holders.origin == Some(RECEIVER) {
+        (holders.origin, holders.is_from_hub) = (Some(me), is_from_hub);
     }
-    true
-}
-
-/// [`Record`] is frozen, so this is a part of a checkpoint that has no parts.
-pub(super) const fn record_of_replaced_disks(count: u32) -> Record {
-    Record::State { nth: count, of: 0, bytes: bytes::Bytes::new() }
+    holders.origin.is_some()
 }
 
 impl Cluster {
-    /// Takes the [number of replaced disks](record_of_replaced_disks) out of the log with which the node starts.
+    /// Takes the number of replaced disks out of the log with which the node starts.
     pub(super) fn take_replaced_disks(&mut self, log: &mut Vec<Record>) {
         let mut count = 0;
         log.retain(|record| {
-            let Record::State { nth, of: 0, .. } = record else { return true };
-            count = *nth;
+            let Record::ReplacedDisks(replaced) = record else { return true };
+            count = *replaced;
             false
         });
         match self {
@@ -209,29 +216,29 @@ impl Cluster {
         }
     }
 
-    pub(super) fn on_signal(&mut self, from: NodeId, signal: Signal, blob: Option<&Blob>, cx: &mut Cx<'_>) {
+    pub(super) fn on_signal(&mut self, from: NodeId, signal: Message, blob: Option<&Blob>, cx: &mut Cx<'_>) {
         // A deployed worker must not be able to submit tasks, or to make others send anything.
         if !self.config().is_networked(cx.me)
-            && !matches!(signal, Signal::Progress(_) | Signal::Shutdown { .. })
+            && !matches!(signal, Message::Progress(_) | Message::Shutdown { .. })
         {
             return;
         }
         match (signal, &mut *self) {
-            (Signal::Ship(shipments), _) => shipments.into_iter().for_each(|shipment| shipment.send(cx)),
-            (Signal::Ping, _) => cx.send_now(from, Signal::Pong.into_message()),
-            (Signal::Data(Cargo { piece: Piece { id: id @ DataId::Output { task, copy }, .. }, .. }), _) => {
+            (Message::Ship(shipments), _) => shipments.into_iter().for_each(|shipment| shipment.send(cx)),
+            (Message::Ping, _) => cx.send_now(from, Message::Pong),
+            (Message::Data(Cargo { piece: Piece { id: id @ DataId::Output { task, copy }, .. }, .. }), _) => {
                 let completed = self.origin_mut().receive(id, task);
-                cx.send_now(from, Signal::Returned { task, copy }.into_message());
+                cx.send_now(from, Message::Returned { task, copy });
                 completed.into_iter().for_each(|submission| self.answer_client(&submission, cx));
             }
-            (Signal::Awaited { id, first, count, tasks }, _) => {
+            (Message::Awaited { id, first, count, tasks }, _) => {
                 let submission =
                     Submission { command: id, first, count, missing: tasks.into_iter().collect() };
                 if let Some(completed) = self.origin_mut().expect(submission) {
                     self.answer_client(&completed, cx);
                 }
             }
-            (Signal::Report { worker, begun, mut reports }, Self::Hub(hub_node)) => {
+            (Message::Report { worker, begun, mut reports }, Self::Hub(hub_node)) => {
                 // A late report of an earlier life may speak of a disk that has been erased since.
                 if hub_node.hears_workers(cx) && hub_node.log.machine().life(worker) == Some(begun) {
                     let hub = hub_node.hub();
@@ -239,23 +246,26 @@ impl Cluster {
                         |it| !matches!(it, DataReport::Uploaded(copy, _) if !hub.awaits_upload(*copy)),
                     );
                     if !reports.is_empty() {
-                        hub_node.change(reports.into_iter().map(|it| it.into_event(worker)).collect(), cx);
+                        hub_node.change(
+                            reports.into_iter().map(|report| Event::Data { worker, report }).collect(),
+                            cx,
+                        );
                     }
                 }
             }
-            (Signal::AskReceipt { task, copy }, origin) => {
+            (Message::AskReceipt { task, copy }, origin) => {
                 if !origin.lacks_data(DataId::Output { task, copy }) {
-                    cx.send_now(from, Signal::Returned { task, copy }.into_message());
+                    cx.send_now(from, Message::Returned { task, copy });
                 }
             }
-            (Signal::Shutdown { worker, begun }, Self::Hub(hub_node)) => {
+            (Message::Shutdown { worker, begun }, Self::Hub(hub_node)) => {
                 hub_node.on_shutdown(from, worker, begun, cx)
             }
-            (Signal::Progress(progress), Self::Hub(hub_node)) => hub_node.on_progress(from, progress, cx),
-            (Signal::Forward { id, command }, Self::Hub(hub_node)) => {
+            (Message::Progress(progress), Self::Hub(hub_node)) => hub_node.on_progress(from, progress, cx),
+            (Message::Forward { id, command }, Self::Hub(hub_node)) => {
                 hub_node.on_forward(from, id, *command, cx)
             }
-            (Signal::ForwardReply { id, reply }, _) => self.origin_mut().reply_once(id, reply, cx),
+            (Message::ForwardReply { id, reply }, _) => self.origin_mut().reply_once(id, reply, cx),
             (signal, _) => {
                 if let Some(worker) = self.worker_mut() {
                     worker.on_signal(from, signal, blob.is_some(), cx);
@@ -285,10 +295,10 @@ impl Cluster {
 
     /// See `Protocol::wants_stream`.
     pub(super) fn lacks(&self, message: &Message) -> bool {
-        match Signal::of(message) {
-            Some(Signal::Data(Cargo { piece, .. })) => self.lacks_data(piece.id),
+        match *message {
+            Message::Data(Cargo { piece, .. }) => self.lacks_data(piece.id),
             // While the output is under way, the question must take none of its bandwidth.
-            Some(Signal::AskReceipt { task, copy }) => !self.lacks_data(DataId::Output { task, copy }),
+            Message::AskReceipt { task, copy } => !self.lacks_data(DataId::Output { task, copy }),
             _ => true,
         }
     }
@@ -319,19 +329,19 @@ impl HubNode {
             let Some((task, _)) = hub.task_of(copy) else { continue };
             let ResolvedSources { shortage, found } = hub.find_sources(worker, task, reported);
             if found.len() < shortage.pieces.len() {
-                events.push(DataReport::Starved(copy).into_event(worker));
+                events.push(Event::Data { worker, report: DataReport::Starved(copy) });
                 continue;
             }
             orders.supply(hub, (worker, task), &found, (Occasion::Copy, estimate), cx.me);
             if shortage.pieces.len() != pieces || shortage.repeats.len() != repeats {
-                cx.send_now(from, Signal::Resupply { copy, shortage }.into_message());
+                cx.send_now(from, Message::Resupply { copy, shortage });
             }
         }
         orders.send(self.log.machine(), cx);
         delayed.retain(|copy| hub.is_leased(*copy, worker));
         computed.retain(|copy| is_networked && is_own(copy));
-        events.extend((!computed.is_empty()).then(|| Event::copies_computed(computed)));
-        events.extend((!delayed.is_empty()).then(|| Event::copies_delayed(delayed)));
+        events.extend((!computed.is_empty()).then_some(Event::Computed { copies: computed }));
+        events.extend((!delayed.is_empty()).then_some(Event::Delayed { copies: delayed }));
         if !events.is_empty() {
             self.change(events, cx);
         }
@@ -341,7 +351,7 @@ impl HubNode {
     pub(super) fn ask_for_progress(&self, cx: &mut Cx<'_>) {
         let hub = self.hub();
         for (who, _) in hub.workers().filter(|(who, _)| hub.assignments(*who).next().is_some()) {
-            cx.send_now(node(who), Signal::AskProgress.into_message());
+            cx.send_now(node(who), Message::AskProgress);
         }
     }
 
@@ -357,7 +367,7 @@ impl HubNode {
         }
         let tasks = tasks().filter(|id| hub.destination_of(*id).is_some()).collect();
         let (origin, id) = self.clients.forwarded.senders.get(&command).copied().unwrap_or((cx.me, command));
-        cx.send_now(origin, Signal::Awaited { id, first, count, tasks }.into_message());
+        cx.send_now(origin, Message::Awaited { id, first, count, tasks });
     }
 
     fn on_forward(&mut self, from: NodeId, id: CommandId, command: Command, cx: &mut Cx<'_>) {

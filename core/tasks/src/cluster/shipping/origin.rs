@@ -6,9 +6,9 @@
 use seedbed_contract::CommandId;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
+use super::cargo::Arrived;
 use crate::cluster::Cx;
 use crate::cluster::messages::Reply;
-use crate::cluster::signal::Arrived;
 use crate::hub::TaskId;
 use crate::hub::data::sources::DataId;
 

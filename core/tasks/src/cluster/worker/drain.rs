@@ -5,8 +5,7 @@ use serde::Serialize;
 
 use super::Worker;
 use crate::cluster::Cx;
-use crate::cluster::messages::{Refusal, Reply};
-use crate::cluster::signal::Signal;
+use crate::cluster::messages::{Message, Refusal, Reply};
 use crate::cluster::upgrade::ORDERLY_SHUTDOWN;
 
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -63,7 +62,7 @@ impl Worker {
     pub(super) fn announce_shutdown(&self, cx: &mut Cx<'_>) -> bool {
         let Some(Drain { stage, .. }) = self.drain else { return false };
         for hub in self.hubs().filter(|_| stage == Stage::Announced) {
-            cx.send_now(hub, Signal::Shutdown { worker: self.me, begun: self.begun }.into_message());
+            cx.send_now(hub, Message::Shutdown { worker: self.me, begun: self.begun });
         }
         stage != Stage::Ending
     }

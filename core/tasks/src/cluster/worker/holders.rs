@@ -6,9 +6,10 @@
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, NodeId, Time};
 
-use super::{CHECK_HOLDERS, Worker};
+use super::Worker;
 use crate::cluster::Cx;
-use crate::cluster::signal::{Cargo, Shipment, Signal};
+use crate::cluster::messages::{Message, Timer};
+use crate::cluster::shipping::cargo::{Cargo, Shipment};
 use crate::hub::data::sources::DataId;
 
 /// A holder counts as unreachable if it has not answered within this time, and within as many round trips to the hub as follow.
@@ -58,10 +59,10 @@ impl Worker {
         let patience = PATIENCE_MIN.max(self.supply.round_trip * PATIENCE_ROUND_TRIPS);
         for &holder in &holders[..reachable.map_or(holders.len(), |position| position + 1)] {
             known.unanswered.entry(holder).or_insert_with(|| cx.now + patience);
-            cx.send_now(holder, Signal::Ping.into_message());
+            cx.send_now(holder, Message::Ping);
         }
         holders.rotate_left(reachable.unwrap_or(0));
-        cx.send_now(holders[0], Signal::Ship(vec![Shipment { to: cx.me, cargo }]).into_message());
+        cx.send_now(holders[0], Message::Ship(vec![Shipment { to: cx.me, cargo }]));
         known.choices.insert(id, (cargo, holders));
         self.plan_check_of_holders(cx);
     }
@@ -81,7 +82,7 @@ impl Worker {
 
     fn plan_check_of_holders(&self, cx: &mut Cx<'_>) {
         if let Some(next) = self.supply.holders.unanswered.values().filter(|from| **from > cx.now).min() {
-            cx.set(CHECK_HOLDERS, next.since(cx.now));
+            cx.set(Timer::CheckHolders, next.since(cx.now));
         }
     }
 }

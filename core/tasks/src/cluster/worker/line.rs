@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use seedbed_contract::{Duration, Time};
 use serde::Serialize;
 
-use super::{REPORT, Worker};
+use super::Worker;
 use crate::cluster::Cx;
-use crate::cluster::messages::AssignedCopy;
-use crate::cluster::signal::{Progress, Signal, Terms};
+use crate::cluster::messages::{AssignedCopy, Message, Timer};
+use crate::cluster::shipping::cargo::Progress;
 use crate::cluster::upgrade::{ASKS_AGAIN, LINES_AT_WORKERS, REPEATED_RECEIPTS, REPORTS_TO_ALL_HUBS};
 use crate::hub::data::sources::DataId;
 use crate::hub::{CopyId, Key, TaskId, report_period};
@@ -87,8 +87,7 @@ impl Worker {
 
     /// Puts a new copy where it waits.
     pub(super) fn admit(&mut self, mut assignment: AssignedCopy, cx: &mut Cx<'_>) {
-        let Some((terms, call)) = Terms::unwrap(&assignment) else { return self.queue.push_back(assignment) };
-        assignment.call = call;
+        let Some(terms) = assignment.terms.take() else { return self.queue.push_back(assignment) };
         let copy = assignment.copy;
         self.supply.expect(copy, terms.shortage);
         self.supply.outputs.extend(terms.output.map(|output| (copy, output)));
@@ -126,7 +125,7 @@ impl Worker {
         let period = period.max(PERIOD_MIN);
         if cx.version >= LINES_AT_WORKERS && self.reports_at.is_none_or(|at| cx.now + period < at) {
             self.reports_at = Some(cx.now + period);
-            cx.set(REPORT, period);
+            cx.set(Timer::Report, period);
         }
     }
 
@@ -151,7 +150,7 @@ impl Worker {
             // A late message of a replaced leader may have misled this worker, and the true one greets it only once. Without an answer,
             // the copy would wait for its data for ever.
             for hub in self.hubs().filter(|hub| *hub != self.hub) {
-                cx.send_now(hub, Signal::Progress(progress.clone()).into_message());
+                cx.send_now(hub, Message::Progress(progress.clone()));
             }
         }
         self.send_progress(progress, cx);
@@ -159,13 +158,13 @@ impl Worker {
             if let DataId::Output { task, copy } = output.cargo.piece.id
                 && cx.version >= REPEATED_RECEIPTS
             {
-                cx.send_now(output.to, Signal::AskReceipt { task, copy }.into_message());
+                cx.send_now(output.to, Message::AskReceipt { task, copy });
             }
         }
         self.plan_report(period, cx);
     }
 
     pub(super) fn send_progress(&self, progress: Progress, cx: &mut Cx<'_>) {
-        cx.send_now(self.hub, Signal::Progress(Progress { worker: self.me, ..progress }).into_message());
+        cx.send_now(self.hub, Message::Progress(Progress { worker: self.me, ..progress }));
     }
 }

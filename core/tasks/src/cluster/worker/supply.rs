@@ -10,12 +10,12 @@ use std::mem;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Duration, NodeId, Time};
 
+use super::Worker;
 use super::holders::Holders;
-use super::{LOOK_AHEAD, Worker};
 use crate::call::Call;
 use crate::cluster::Cx;
-use crate::cluster::messages::{AssignedCopy, Job, JobOutcome, Timer};
-use crate::cluster::signal::{Arrived, Progress, Shipment, Signal, UploadTerms};
+use crate::cluster::messages::{AssignedCopy, Job, JobOutcome, Message, Timer};
+use crate::cluster::shipping::cargo::{Arrived, Progress, Shipment, UploadTerms};
 use crate::cluster::upgrade::WIDE_COPIES_WAIT;
 use crate::hub::data::reports::DataReport;
 use crate::hub::data::sources::{DataId, MissingData, Piece};
@@ -142,26 +142,26 @@ impl Worker {
     pub(in crate::cluster) fn on_signal(
         &mut self,
         from: NodeId,
-        signal: Signal,
+        signal: Message,
         is_paced: bool,
         cx: &mut Cx<'_>,
     ) {
         self.begin_step();
         match signal {
-            Signal::Data(cargo) => {
+            Message::Data(cargo) => {
                 self.supply.is_unpaced = !is_paced;
                 self.receive(cargo.piece, cx);
             }
-            Signal::Resupply { copy, shortage } if self.supply.lacks_data(copy) => {
+            Message::Resupply { copy, shortage } if self.supply.lacks_data(copy) => {
                 self.supply.expect(copy, shortage);
                 self.continue_if_supplied(copy, cx);
             }
-            Signal::AskProgress => self.report_progress(cx),
-            Signal::Holders { choices, lives } => {
+            Message::AskProgress => self.report_progress(cx),
+            Message::Holders { choices, lives } => {
                 lives.into_iter().for_each(|(holder, life)| self.supply.holders.note_life(holder, life));
                 choices.into_iter().for_each(|(cargo, holders)| self.choose_holder(cargo, holders, cx));
             }
-            Signal::Pong => {
+            Message::Pong => {
                 // Data may wait for the first of their holders that can be reached again.
                 let was_unreachable =
                     self.supply.holders.unanswered.remove(&from).is_some_and(|since| since <= cx.now);
@@ -169,7 +169,7 @@ impl Worker {
                     self.leave_silent_holders(cx);
                 }
             }
-            Signal::Returned { copy, .. } => {
+            Message::Returned { copy, .. } => {
                 if let Some(outcome) = self.supply.returning.remove(&copy) {
                     self.supply.outputs.remove(&copy);
                     let result = self.end(copy, outcome, cx);
@@ -196,7 +196,7 @@ impl Worker {
     }
 
     fn report_data(&self, reports: Vec<DataReport>, cx: &mut Cx<'_>) {
-        cx.send_now(self.hub, Signal::Report { worker: self.me, begun: self.begun, reports }.into_message());
+        cx.send_now(self.hub, Message::Report { worker: self.me, begun: self.begun, reports });
     }
 
     /// Reports the uploads that have ended in this step.
@@ -313,7 +313,7 @@ impl Worker {
             if first.at > horizon {
                 let all = vacancies.into_iter().map(|Reverse(vacancy)| vacancy).chain([first]);
                 if let Some(next) = all.filter(|vacancy| !vacancy.is_overdue).min() {
-                    cx.set(LOOK_AHEAD, next.at.since(horizon));
+                    cx.set(Timer::LookAhead, next.at.since(horizon));
                 }
                 break;
             }

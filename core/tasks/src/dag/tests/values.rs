@@ -47,7 +47,7 @@ fn a_cycle_is_told_by_one_of_its_tasks() {
 #[test]
 fn a_graph_is_stored_and_sent_and_checked_when_it_arrives() {
     let original = graph(&[5, 6, 7], &[(0, 2, 3), (0, 1, 9)]);
-    let bytes = postcard::to_allocvec(&original).unwrap();
+    let bytes = postcard::to_vec(&original).unwrap();
     assert_eq!(postcard::from_bytes::<TaskGraph>(&bytes), Ok(original));
     let json = r#"{"tasks":[{"name":"a","work":1}],"edges":[{"from":0,"to":0,"data":0}]}"#;
     let error = serde_json::from_str::<TaskGraph>(json).unwrap_err();

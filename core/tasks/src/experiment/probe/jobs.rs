@@ -1,7 +1,7 @@
 //! Measures jobs, which are the tasks of one submission, and the ways of their data.
 
-use seedbed_contract::__private::{Group, MetricPart};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use seedbed_contract::split::{Group, MetricPart};
 use seedbed_contract::{Duration, Findings, Metric, NodeId, Time};
 
 use crate::cluster::hub_node::node;

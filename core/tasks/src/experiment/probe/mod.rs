@@ -22,15 +22,14 @@ mod workflows;
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::{CachedCondition, Scan, Summary};
+use seedbed_contract::cached_condition::{CachedCondition, Scan, Summary};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Duration, Findings, NodeId, Observation, Probe, RunEvent, Time, View};
 use seedbed_core_elections as election;
-use seedbed_core_log::__private::{SECOND_LOG_REASON, has_founded_second_log};
+use seedbed_core_log::SECOND_LOG_REASON;
 use seedbed_core_log::{self as replication, LogProbe};
 
 use crate::cluster::hub_node::node;
-use crate::cluster::signal::{Signal, Terms};
 use crate::cluster::{
     AssignedCopy, Cluster, Config, How, HubNode, Message, Notice, ReplicatedHub, Reply, Worker,
 };
@@ -392,14 +391,12 @@ impl ClusterProbe {
                     }
                 }
             }
-            _ => match Signal::of(message) {
-                None if let Message::Results { results, .. } = message => {
-                    let loss = view.chance_of_drop(from, to);
-                    results.iter().for_each(|(copy, _)| self.heartbeat_waits.result_sent(*copy, loss, now));
-                }
-                Some(Signal::Returned { task, .. }) => self.tasks.submissions.returned(task, to, now),
-                _ => {}
-            },
+            Message::Results { results, .. } => {
+                let loss = view.chance_of_drop(from, to);
+                results.iter().for_each(|(copy, _)| self.heartbeat_waits.result_sent(*copy, loss, now));
+            }
+            Message::Returned { task, .. } => self.tasks.submissions.returned(*task, to, now),
+            _ => {}
         }
     }
 
@@ -418,7 +415,7 @@ impl ClusterProbe {
         if self.tasks.is_unassigned(task) && !hub.is_sent_ahead(copy) {
             self.tasks.assigned(task, to, hub, now, findings);
         }
-        if Terms::unwrap(assignment).is_some_and(|(terms, _)| terms.joins_line()) {
+        if assignment.terms.as_ref().is_some_and(|terms| terms.joins_line()) {
             self.lined_up.entry((to, copy)).or_insert_with(|| (task, now));
             return;
         }
@@ -601,7 +598,7 @@ impl ClusterProbe {
         findings: &mut Findings,
         message: impl FnOnce() -> String,
     ) {
-        if has_founded_second_log(&self.log) {
+        if self.log.has_founded_second_log() {
             self.unjudged.insert(check, SECOND_LOG_REASON);
         } else {
             findings.violation(check, now, message);

@@ -79,7 +79,7 @@ impl PolicyProbe {
         let Some(other) = hubs(config, view).find(is_peer) else { return };
         let index = one.log().applied();
         self.next_comparison = index.saturating_mul(2);
-        let encode = |it: &HubNode| postcard::to_allocvec(it.log().machine()).ok();
+        let encode = |it: &HubNode| postcard::to_vec(it.log().machine()).ok();
         if encode(one) != encode(other) {
             self.report(&format!("{} and {} differ after entry {index}", one.me, other.me), view, findings);
         }

@@ -1,6 +1,6 @@
 //! The metrics and checks of hub and workers.
 
-use seedbed_contract::__private::{SplitBy, Splittable};
+use seedbed_contract::split::{SplitBy, Splittable};
 use seedbed_contract::{Check, Directions, Metric};
 
 pub(crate) fn metrics() -> Vec<Metric> {

@@ -7,7 +7,6 @@ use smallvec::SmallVec;
 use super::jobs::{JobIndex, Jobs};
 use super::machines::CpuTime;
 use super::queues::Queues;
-use crate::call::Service;
 use crate::cluster::hub_node::node;
 use crate::hub::{EndedTasks, Hub, TaskId, TaskStage, UserId};
 
@@ -71,7 +70,7 @@ pub(super) struct Tasks {
     /// Whether a task has named its own validation.
     pub(super) has_own_validation: bool,
     /// The copies of open tasks that have answered, in that order. The end of a task tells which one was of use.
-    answers: OrderedMap<TaskId, SmallVec<[CpuTime; 1]>>,
+    answers: OrderedMap<TaskId, SmallVec<CpuTime, 1>>,
     useful_core_seconds: f64,
     wasted_core_seconds: f64,
     pub(super) jobs: u64,
@@ -321,7 +320,7 @@ impl Tasks {
             let task = &mut self.all[id.0 as usize];
             let differs = !hub.has_stand_in_answer(id);
             // The simulator answers for every service as the stand-in does. Real workers and recordings do not.
-            task.is_wrong = differs && it.spec.call.service == Service::StandIn;
+            task.is_wrong = differs && it.spec.call.is_stand_in();
             self.wrong += u64::from(task.is_wrong);
             self.unverified += u64::from(differs && !task.is_wrong);
         } else {

@@ -1,6 +1,6 @@
 //! Measures how many cores the live workers have, and how many of them copies occupy. A live worker is up, and not paused.
 
-use seedbed_contract::__private::{Group, MetricPart};
+use seedbed_contract::split::{Group, MetricPart};
 use seedbed_contract::{Duration, Findings, NodeId, Time};
 
 use super::bills::Bills;

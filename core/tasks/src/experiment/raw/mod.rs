@@ -10,7 +10,6 @@ use seedbed_contract::raw::{RawTable, RawWriter, Rows};
 use seedbed_contract::{NodeId, NodeTariff, Observation, RunEvent, View};
 
 use crate::cluster::hub_node::node;
-use crate::cluster::signal::Signal;
 use crate::cluster::{Cluster, Config, Message, Notice};
 use crate::experiment::workload::load::Load;
 use registrations::Registrations;
@@ -31,6 +30,10 @@ pub(crate) struct ClusterWriter {
 }
 
 impl RawWriter<Cluster> for ClusterWriter {
+    fn set_loads(&mut self, loads: &[Load]) {
+        self.tasks.user_names = loads.iter().flat_map(Load::user_names).collect();
+    }
+
     fn tables(&self) -> Vec<RawTable> {
         [tasks::TABLES, workers::TABLES, registrations::TABLES, &[TARIFFS]].concat()
     }
@@ -60,10 +63,8 @@ impl RawWriter<Cluster> for ClusterWriter {
             Observation::Sent { to, message: Message::Revoke { copies }, .. } => {
                 copies.iter().for_each(|copy| self.tasks.recall(to, *copy));
             }
-            Observation::Sent { to, message, .. } => {
-                if let Some(Signal::Returned { task, .. }) = Signal::of(message) {
-                    self.tasks.output_returned(task, to, now);
-                }
+            Observation::Sent { to, message: &Message::Returned { task, .. }, .. } => {
+                self.tasks.output_returned(task, to, now)
             }
             Observation::Down { node } => self.workers.stop(node, now, rows),
             Observation::End => {
@@ -108,11 +109,6 @@ impl RawWriter<Cluster> for ClusterWriter {
 impl ClusterWriter {
     pub(crate) fn new(config: &Config) -> Self {
         Self { tariffs: config.tariffs.clone(), ..Self::default() }
-    }
-
-    pub(crate) fn with_users_of(mut self, loads: &[Load]) -> Self {
-        self.tasks.user_names = loads.iter().flat_map(Load::user_names).collect();
-        self
     }
 
     /// Every hub repeats what the leader has reported, so only the leader is heard.

@@ -6,8 +6,6 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::raw::{RawTable, Rows};
 use seedbed_contract::{Duration, NodeId, Time};
 
-use crate::call::Service;
-use crate::cluster::signal::Terms;
 use crate::cluster::{AssignedCopy, hub_node};
 use crate::experiment::senders::{Client, Senders};
 use crate::hub::{CopyId, Hub, TaskId, TaskStage, UserId};
@@ -211,12 +209,14 @@ impl Tasks {
     ) -> u64 {
         let copy = assignment.copy;
         rows.write(&DISPATCHES, &[copy.0.into(), self.number(id).into(), node.into(), now.into()]);
-        let terms = Terms::unwrap(assignment).map(|(terms, _)| terms).unwrap_or_default();
-        if terms.joins_line() {
+        let terms = assignment.terms.as_deref();
+        if terms.is_some_and(|terms| terms.joins_line()) {
             self.in_lines.entry((node, copy)).or_insert_with(|| (id, now));
         }
         // The hub assigns a copy that it sends ahead only later, or never.
-        if !terms.is_ahead && self.open.get(&id).is_some_and(|row| row.assigned.is_none()) {
+        if terms.is_none_or(|terms| !terms.is_ahead)
+            && self.open.get(&id).is_some_and(|row| row.assigned.is_none())
+        {
             self.assign(Some(id), copy, node, now, rows);
         }
         if !self.in_lines.contains_key(&(node, copy))
@@ -329,5 +329,5 @@ fn answer(id: TaskId, hub: &Hub) -> Option<&'static str> {
     if hub.has_stand_in_answer(id) {
         return Some("right");
     }
-    (call.service == Service::StandIn).then_some("wrong")
+    call.is_stand_in().then_some("wrong")
 }

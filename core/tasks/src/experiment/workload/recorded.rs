@@ -7,7 +7,6 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::ready::fingerprint;
 use seedbed_core_log as replication;
 
-use crate::call::Service;
 use crate::cluster::{Command, Job, JobOutcome, Query, Reply};
 
 /// What real workers have made of calls, by the fingerprints of the calls. The simulator cannot run their programs, and the
@@ -25,7 +24,7 @@ impl RecordedJobs {
     /// The first answer counts, or else the last failure.
     pub(crate) fn add(&mut self, job: &Job, outcome: &JobOutcome, took: Duration) {
         let has_answer = self.find(job).is_some_and(|known| matches!(known.outcome, JobOutcome::Answered(_)));
-        if job.call.service != Service::StandIn && !has_answer {
+        if !job.call.is_stand_in() && !has_answer {
             self.0.insert(fingerprint(&job.call), RecordedJob { outcome: outcome.clone(), took });
         }
     }

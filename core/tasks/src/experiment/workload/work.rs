@@ -1,7 +1,7 @@
 //! The work of tasks: a distribution, with the settings that distributions have everywhere.
 
 use seedbed_contract::distribution::{Adjust, Distribution, DistributionSpec};
-use seedbed_contract::settings::{Node, Problems, Setting, Shape, Span, Table, Value};
+use seedbed_contract::settings::{Node, Problems, Setting, Shape, Value};
 use seedbed_contract::{Dice, Duration};
 
 /// The maximum random work, in nanoseconds.
@@ -31,16 +31,6 @@ pub enum WorkDistribution {
     Other(DistributionSpec),
 }
 
-/// The older names of keys, by distribution.
-const ALIASES: [(&str, &str, &str); 6] = [
-    ("constant", "of", "value"),
-    ("normal", "deviation", "sd"),
-    ("normal", "least", "min"),
-    ("pareto", "least", "scale"),
-    ("pareto", "shape", "alpha"),
-    ("pareto", "most", "cap"),
-];
-
 impl From<DistributionSpec> for WorkDistribution {
     fn from(spec: DistributionSpec) -> Self {
         let is_plain = |adjust: &Adjust| *adjust == Adjust::default();
@@ -55,25 +45,11 @@ impl From<DistributionSpec> for WorkDistribution {
 
 impl Setting for WorkDistribution {
     fn shape() -> Shape {
-        let mut shape = DistributionSpec::shape();
-        let tables = match &mut shape {
-            Shape::Either(shapes) => shapes.as_mut_slice(),
-            shape => std::slice::from_mut(shape),
-        };
-        for table in tables {
-            let Shape::Table(fields) = table else { continue };
-            for variant in fields.tagged.iter_mut().flat_map(|tagged| &mut tagged.variants) {
-                for (_, old, new) in ALIASES.iter().filter(|(name, ..)| *name == variant.name) {
-                    variant.fields.alias(new, old);
-                }
-            }
-        }
-        shape
+        DistributionSpec::shape()
     }
 
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
-        let renamed = node.table().map(|table| Node { span: node.span, value: Value::Table(renamed(table)) });
-        DistributionSpec::read(renamed.as_ref().unwrap_or(node), problems).map(Self::from)
+        DistributionSpec::read(node, problems).map(Self::from)
     }
 
     fn write(&self) -> Option<Value> {
@@ -86,23 +62,6 @@ impl Setting for WorkDistribution {
         };
         spec.write()
     }
-}
-
-/// The table with the present names of its keys.
-fn renamed(table: &Table) -> Table {
-    let name = table.find("distribution").or(table.find("law")).and_then(Node::text).unwrap_or_default();
-    let mut renamed = Table::default();
-    for entry in table.entries() {
-        let new = ALIASES
-            .iter()
-            .find(|(of, old, new)| *of == name && *old == entry.key && table.find(new).is_none());
-        renamed.insert(new.map_or(entry.key.as_str(), |(.., new)| new), entry.span, entry.node.clone());
-    }
-    if name == "pareto" && table.find("least").is_some() && renamed.find("cap").is_none() {
-        // Under the older names, the longest time was a day.
-        renamed.insert("cap", Span::default(), Node::unwritten(Value::Text("24h".into())));
-    }
-    renamed
 }
 
 impl WorkDistribution {
@@ -127,7 +86,7 @@ impl WorkDistribution {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use seedbed_contract::settings::read;
+    use seedbed_contract::settings::{Span, Table, read};
     use seedbed_contract::{Keys, Life, NodeId};
 
     fn written<const N: usize>(keys: [(&str, Value); N]) -> WorkDistribution {
@@ -145,38 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn older_names_mean_the_same() {
-        for (old, new) in [
-            (
-                written([("law", text("constant")), ("of", text("2s"))]),
-                written([("distribution", text("constant")), ("value", text("2s"))]),
-            ),
-            (
-                written([
-                    ("law", text("normal")),
-                    ("mean", text("9s")),
-                    ("deviation", text("2s")),
-                    ("least", text("1s")),
-                ]),
-                written([
-                    ("distribution", text("normal")),
-                    ("mean", text("9s")),
-                    ("sd", text("2s")),
-                    ("min", text("1s")),
-                ]),
-            ),
-            (
-                written([("law", text("pareto")), ("least", text("1s")), ("shape", Value::Number(0.5))]),
-                written([
-                    ("distribution", text("pareto")),
-                    ("scale", text("1s")),
-                    ("alpha", Value::Number(0.5)),
-                    ("cap", text("24h")),
-                ]),
-            ),
-        ] {
-            assert_eq!(old, new);
-        }
+    fn a_duration_is_a_constant() {
         assert_eq!(
             read::<WorkDistribution>(&Node::unwritten(text("3s"))).unwrap(),
             WorkDistribution::Constant { of: Duration::from_secs(3) }

@@ -132,7 +132,7 @@ impl NodePolicy {
         }
         let score = |it: &Candidate| if self == Self::ShortestQueue { it.copies.into() } else { load(it) };
         let best = candidates.iter().map(score).min()?;
-        let mut ties: SmallVec<[Identity; 16]> =
+        let mut ties: SmallVec<Identity, 16> =
             candidates.iter().filter(|it| score(it) == best).map(|it| it.who).collect();
         // A custom policy sees the workers in this order, and so can make the same choice.
         ties.sort_unstable();

@@ -167,7 +167,7 @@ impl Hub {
             return Vec::new();
         }
         // Writing to memory fails only if there is none left.
-        let mut bytes = postcard::to_allocvec(&(states, &custom.tuples)).unwrap_or_default();
+        let mut bytes = postcard::to_vec(&(states, &custom.tuples)).unwrap_or_default();
         // The batch policy comes last, so that the other kinds keep the bytes of earlier releases.
         bytes.extend(batch);
         bytes

@@ -32,7 +32,7 @@ pub(in crate::hub) struct JobData {
     pub(super) files: Option<Arc<Files>>,
     /// For each validated task with dependents, the workers that have computed it, the latest first. A task that the hub has
     /// computed itself has no entry.
-    pub(super) producers: OrderedMap<TaskId, SmallVec<[Identity; 1]>>,
+    pub(super) producers: OrderedMap<TaskId, SmallVec<Identity, 1>>,
     /// For each file, the workers that have had it from the start or have received it. The receivers of a file that a task writes are
     /// sorted, because several may get it at the same moment.
     pub(super) receivers: OrderedMap<u32, Vec<Identity>>,
@@ -162,7 +162,7 @@ impl Transition<'_> {
         let Some(job) = state.catalogue.job_of(id) else { return };
         let original = id.original();
         let others = state.supporters(id, self.rules).into_iter().flatten().filter(|who| *who != accepted);
-        let mut producers: SmallVec<[Identity; 1]> = [accepted].into_iter().chain(others).collect();
+        let mut producers: SmallVec<Identity, 1> = [accepted].into_iter().chain(others).collect();
         // The report of a received file may have been lost with a hub.
         let position = (original.0 - job.first.0) as usize;
         let read: Vec<u32> =

@@ -10,8 +10,8 @@ use crate::hub::state::Task;
 use crate::hub::{Capacity, CopyId, Hub, Rules, State, TaskId};
 use crate::trust::Identity;
 
-/// The tag of a worker whose data cross the shared links of a simulated network. [`Capacity`] is part of the stored log, so it cannot get a
-/// field. Without this tag or the next one, a worker only waits for the estimated time.
+/// The tag of a worker whose data cross the shared links of a simulated network. Without this tag or the next one, a worker only
+/// waits for the estimated time.
 pub(crate) const SHARED_LINKS_TAG: &str = "seedbed:shared-links";
 /// The tag of a worker whose data cross a simulated network at its own `rate` on every path.
 pub(crate) const OWN_RATE_TAG: &str = "seedbed:own-rate";
@@ -27,7 +27,7 @@ impl Capacity {
     }
 }
 
-#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 pub(crate) enum DataId {
     Input(TaskId),
     /// The data that a task passes on to one that depends on it.
@@ -50,14 +50,14 @@ pub(crate) enum DataId {
 }
 
 /// A piece of data that is moved in one transfer.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 pub(crate) struct Piece {
     pub(crate) id: DataId,
     pub(crate) bytes: u64,
 }
 
-#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct MissingData {
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct MissingData {
     pub(crate) pieces: Vec<Piece>,
     /// The lost tasks that the worker must compute again itself, each with its work. Only the logs of release 0.2.4 lead to any.
     pub(crate) repeats: OrderedMap<TaskId, Duration>,

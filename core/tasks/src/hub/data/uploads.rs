@@ -62,7 +62,7 @@ impl Transition<'_> {
             && self.state.tasks.get(&id).is_some_and(|task| {
                 task.place.is_none()
                     && !task.spec.call.is_program()
-                    && task.spec.call.argument.len() <= SHORT_MAX
+                    && task.spec.call.argument_length() <= SHORT_MAX
             })
     }
 

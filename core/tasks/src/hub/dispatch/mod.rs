@@ -447,7 +447,7 @@ impl Transition<'_> {
         if state.slowdown_max(worker) > 1 {
             // The usual lease applies, too, but is postponed while the copy shares its cores.
             state.alarms.insert((state.now + self.rules.lease_length(expected, call), Alarm::Lease(copy)));
-            state.supplement.started.insert(copy, state.now);
+            state.timing.started.insert(copy, state.now);
         }
         // A second copy of a program would repeat its effects.
         if hub.stragglers > 0 && assignment.right.is_none() && !call.is_program() {
@@ -467,14 +467,14 @@ impl Transition<'_> {
         if self.queue_policy == QueuePolicy::Easy {
             self.record_expected_end(&assignment, &parts);
         }
-        let needs_start = self.rules.has_v6_state() && (self.has_batch_policy() || self.makes_plans());
+        let needs_start = self.rules.saves_timing() && (self.has_batch_policy() || self.makes_plans());
         let state = &mut *self.state;
         let worker = assignment.worker;
         let sent_ahead =
             if assignment.right.is_none() { state.ahead.remove(assignment.task, worker) } else { None };
         let copy = sent_ahead.unwrap_or_else(|| state.allocate_copy_id());
         if needs_start {
-            state.supplement.started.insert(copy, state.now);
+            state.timing.started.insert(copy, state.now);
         }
         for (lender, _) in parts.iter().skip(1) {
             self.recall_while(*lender, |_, _| true);

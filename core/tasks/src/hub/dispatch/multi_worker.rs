@@ -8,7 +8,6 @@ use std::cmp::Reverse;
 use seedbed_contract::Duration;
 
 use super::overrides::Override;
-use crate::call::Service;
 use crate::hub::Transition;
 use crate::hub::entry::{CopyId, Needs, Output, TaskId};
 use crate::hub::state::CopyState;
@@ -73,7 +72,7 @@ impl Transition<'_> {
 
     /// How long a worker needs for its part of a simulated job. Real calls have no parts, since one worker does all their work.
     fn part_compute_time(&self, id: TaskId, who: Identity) -> Option<Duration> {
-        let is_simulated = self.state.tasks.get(&id)?.spec.call.service == Service::StandIn;
+        let is_simulated = self.state.tasks.get(&id)?.spec.call.is_stand_in();
         let worker = self.state.workers.worker(who)?;
         is_simulated.then(|| worker.compute_time(self.state.work_at_unit_speed(id, who)))
     }

@@ -54,8 +54,8 @@ impl OverrideCounts {
 
 impl Transition<'_> {
     pub(in crate::hub) fn count_override(&mut self, kind: Override, count: usize) {
-        let overrides = match self.rules.has_v6_state() {
-            true => &mut self.state.supplement.overrides,
+        let overrides = match self.rules.saves_timing() {
+            true => &mut self.state.timing.overrides,
             false => &mut *self.early_overrides,
         };
         overrides.add(kind, count as u64);
@@ -64,6 +64,6 @@ impl Transition<'_> {
 
 impl Hub {
     pub(crate) fn override_count(&self, kind: Override) -> u64 {
-        self.state.supplement.overrides.get(kind) + self.early_overrides.get(kind)
+        self.state.timing.overrides.get(kind) + self.early_overrides.get(kind)
     }
 }

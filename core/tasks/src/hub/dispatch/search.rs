@@ -34,7 +34,7 @@ const TIE_DRAWS_MAX: usize = 8;
 /// The number of free workers up to which comparing them all is faster than any search.
 const LINEAR_SCAN_WORKERS_MAX: usize = 4;
 
-type Candidates = SmallVec<[Candidate; 4]>;
+type Candidates = SmallVec<Candidate, 4>;
 
 pub(in crate::hub) enum SearchResult {
     Worker(Identity),
@@ -59,7 +59,7 @@ impl Transition<'_> {
     ) -> SearchResult {
         let Some(task) = self.state.tasks.get(&id) else { return SearchResult::Nobody };
         let uses_dynamic_list = self.uses_dynamic_list(task);
-        let limit = self.rules.hub.candidates_max();
+        let limit = self.rules.hub.candidates as usize;
         let is_large = self.rules.considers_all_workers() && self.state.workers.len() > limit;
         let mut listed = if !is_large {
             let walk = self.search_order();
@@ -126,7 +126,7 @@ impl Transition<'_> {
         let score = match self.node_policy {
             NodePolicy::Random => return self.draw_worker(id, &[]),
             NodePolicy::PowerOfD => {
-                let drawn: Option<SmallVec<[Identity; 4]>> =
+                let drawn: Option<SmallVec<Identity, 4>> =
                     (0..self.rules.hub.choices).map(|_| self.draw_worker(id, &[])).collect();
                 let load = |who: &Identity| self.state.workers.worker(*who).map(|it| LoadScore::Load.of(it));
                 // Among workers with equal load, the first one drawn is a random one.

@@ -20,7 +20,7 @@ use super::overrides::Override;
 use crate::cluster::in_flight::SHORT_MAX;
 use crate::hub::state::workers::Worker;
 use crate::hub::state::{Assignment, CopyState, State};
-use crate::hub::{CopyId, Event, Hub, Key, Output, TaskId, Transition};
+use crate::hub::{CopyId, Hub, Key, Output, TaskId, Transition};
 use crate::trust::Identity;
 
 /// The end of the lease in the [`Output::Assign`] of a copy that is sent ahead. A second such output follows when the hub starts it.
@@ -125,26 +125,13 @@ impl State {
             from = from.max(Some((Key(0).while_uploading(), TaskId(0))));
         }
         let mut line = from.into_iter().flat_map(|from| worker.line.range(from..)).map(|(_, id)| *id);
-        line.find(is_unsent).or_else(|| self.supplement.turns.tasks_from(last, who).find(is_unsent))
+        line.find(is_unsent).or_else(|| self.timing.turns.tasks_from(last, who).find(is_unsent))
     }
 
     /// Whether the hub keeps cores of this worker free for a copy that another one computes. The worker does not know of that.
     fn lends_cores(&self, who: Identity, worker: &Worker) -> bool {
         !self.extras.parts.is_empty()
             && worker.copies.iter().any(|copy| self.copies.get(copy).is_some_and(|it| it.worker != who))
-    }
-}
-
-/// Reports of workers on their copies. [`Event`] is frozen, so they are encoded as events of a worker that does not exist.
-impl Event {
-    /// The report that these copies wait for capacity or for data.
-    pub(crate) const fn copies_delayed(copies: Vec<CopyId>) -> Self {
-        Self::Dropped { worker: Identity::HUB, copies }
-    }
-
-    /// The report that these copies are computed, and that their outputs are on their way back.
-    pub(crate) const fn copies_computed(copies: Vec<CopyId>) -> Self {
-        Self::Heartbeat { worker: Identity::HUB, running: copies }
     }
 }
 
@@ -196,7 +183,7 @@ impl Transition<'_> {
         // A native program must not run before the hub knows of it. Long arguments would fill the links and the worker's memory.
         let call = &task.spec.call;
         if call.is_program()
-            || call.argument.len() > SHORT_MAX
+            || call.argument_length() > SHORT_MAX
             || !self.may_start(id, who)
             || !self.is_ready_and_fits_worker(id, who)
         {

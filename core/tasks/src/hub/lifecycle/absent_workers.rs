@@ -7,19 +7,12 @@ use crate::hub::state::incidents::AbsentWorker;
 use crate::hub::state::orphaned_runs::OrphanState;
 use crate::hub::state::workers::Worker;
 use crate::hub::state::{Alarm, CopyState, State, Task};
-use crate::hub::{Capacity, CopyId, Event, Hub, Output, TaskId, Transition};
+use crate::hub::{Capacity, CopyId, Hub, Output, TaskId, Transition};
 use crate::trust::{Identity, Validation};
 
 /// The grace period for a lost worker. A shorter disconnection must not repeat a native program, nor send all retries to a broken worker
 /// that stays connected. After this time, the lost worker may be gone for good.
 pub(super) const ABSENCE_GRACE: Duration = Duration::from_secs(45);
-
-impl Event {
-    /// The event that an absent worker has left for good. [`Event`] is frozen, so this is a report of no copies, which no release logs.
-    pub(crate) const fn worker_revoked(worker: Identity) -> Self {
-        Self::Dropped { worker, copies: Vec::new() }
-    }
-}
 
 impl Hub {
     /// Records the incarnation of a lost worker: the random number that it drew when it started.

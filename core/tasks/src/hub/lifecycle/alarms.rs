@@ -68,11 +68,6 @@ impl State {
 }
 
 impl Transition<'_> {
-    pub(in crate::hub) fn on_worker_joined(&mut self, who: Identity, capacity: &Capacity) {
-        self.register_worker(who, capacity);
-        self.set_silence_timeout(who);
-    }
-
     /// Registers a worker that has just started, and so has no copies.
     pub(in crate::hub) fn register_worker(&mut self, who: Identity, capacity: &Capacity) {
         self.insert_worker(who, capacity);
@@ -148,18 +143,6 @@ impl Transition<'_> {
         self.needs_queue_pass |= self.has_batch_policy();
         self.mark_queue_for_review();
         self.notify_worker_lost(who);
-    }
-
-    pub(in crate::hub) fn on_heartbeat(&mut self, who: Identity, running: &[CopyId]) {
-        if !self.state.workers.record_contact(who, self.state.now) {
-            return self.outputs.push(Output::Unknown { worker: who });
-        }
-        self.record_heartbeat(who);
-        let running: OrderedSet<CopyId> = running.iter().copied().collect();
-        for copy in self.state.dropped_copies(who, &running) {
-            self.record_lost_copy(copy);
-            self.remove_copy(copy);
-        }
     }
 
     /// Removes those of the reported copies that the hub has given up, and frees their capacity.

@@ -16,11 +16,7 @@ use seedbed_contract::choice;
 use seedbed_contract::{Duration, Time};
 use serde::{Deserialize, Serialize};
 
-use crate::hub::Transition;
 use crate::hub::rules::Parameters;
-use crate::hub::state::Alarm;
-use crate::hub::state::workers::Worker;
-use crate::trust::Identity;
 
 choice! {
     /// How the hub detects failed workers.
@@ -111,43 +107,6 @@ pub(in crate::hub) fn next_check_at(heard: Time, rhythm: &HeartbeatStats, parame
     match check {
         0 => until,
         _ => Time(until.0.div_ceil(check).saturating_mul(check)),
-    }
-}
-
-/// Failure detection from logged heartbeats. Logs of earlier versions hold every heartbeat, and the hub applies them as it did then.
-impl Transition<'_> {
-    pub(in crate::hub) fn record_heartbeat(&mut self, who: Identity) {
-        let hub = &self.rules.hub;
-        if hub.health == Health::Fixed {
-            return;
-        }
-        self.state.workers.record_heartbeat(who, self.state.now, hub.window);
-        // If a worker sends heartbeats faster than before, its silence is detected earlier, too.
-        let Some(worker) = self.state.workers.worker(who) else { return };
-        if self.next_check_at(worker) < worker.listen_at {
-            self.set_silence_timeout(who);
-        }
-    }
-
-    fn next_check_at(&self, worker: &Worker) -> Time {
-        next_check_at(worker.heard, &worker.rhythm, &self.rules.hub)
-    }
-
-    pub(in crate::hub) fn set_silence_timeout(&mut self, who: Identity) {
-        let Some(worker) = self.state.workers.worker(who) else { return };
-        let (before, at) = (worker.listen_at, self.next_check_at(worker));
-        self.state.alarms.remove(&(before, Alarm::Silence(who)));
-        self.state.alarms.insert((at, Alarm::Silence(who)));
-        self.state.workers.set_silence_check(who, at);
-    }
-
-    pub(in crate::hub) fn on_silence_timeout(&mut self, who: Identity, due: Time) {
-        let Some(worker) = self.state.workers.worker(who).filter(|it| it.listen_at == due) else { return };
-        if failure_deadline(worker.heard, &worker.rhythm, &self.rules.hub) > self.state.now {
-            self.set_silence_timeout(who);
-        } else {
-            self.remove_worker(who);
-        }
     }
 }
 

@@ -12,7 +12,7 @@ use crate::trust::Identity;
 
 /// The failure detector with which a leading hub watches its workers. All times are by the steady clock of its node.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Watch {
+pub(crate) struct Watch {
     workers: OrderedMap<Identity, WatchedWorker>,
     /// The time of the next check for each worker's silence.
     looks: OrderedSet<(Time, Identity)>,
@@ -27,7 +27,7 @@ struct WatchedWorker {
 
 impl Watch {
     /// Begins to watch a worker, as if a message from it had arrived at `now`.
-    pub fn begin(&mut self, who: Identity, now: Time, rules: &Rules) {
+    pub(crate) fn begin(&mut self, who: Identity, now: Time, rules: &Rules) {
         self.end(who);
         let rhythm = HeartbeatStats::new(now);
         let look_at = next_check_at(now, &rhythm, &rules.hub);
@@ -36,14 +36,14 @@ impl Watch {
     }
 
     /// Stops watching a worker.
-    pub fn end(&mut self, who: Identity) {
+    pub(crate) fn end(&mut self, who: Identity) {
         if let Some(watched) = self.workers.remove(&who) {
             self.looks.remove(&(watched.look_at, who));
         }
     }
 
     /// Records a message from a worker as a sign of life. Under `phi-accrual`, a heartbeat also updates the worker's statistics.
-    pub fn hear(&mut self, who: Identity, now: Time, is_heartbeat: bool, rules: &Rules) {
+    pub(crate) fn hear(&mut self, who: Identity, now: Time, is_heartbeat: bool, rules: &Rules) {
         let Some(watched) = self.workers.get_mut(&who) else { return };
         watched.heard = now;
         if is_heartbeat && rules.hub.health == Health::PhiAccrual {
@@ -60,12 +60,12 @@ impl Watch {
 
     /// The time of the next check for silent workers.
     #[must_use]
-    pub fn next(&self) -> Option<Time> {
+    pub(crate) fn next(&self) -> Option<Time> {
         self.looks.first().map(|(at, _)| *at)
     }
 
     /// Stops watching the workers that were silent for too long, and returns them.
-    pub fn take_silent(&mut self, now: Time, rules: &Rules) -> Vec<Identity> {
+    pub(crate) fn take_silent(&mut self, now: Time, rules: &Rules) -> Vec<Identity> {
         let mut silent = Vec::new();
         while let Some((at, who)) = self.looks.first().copied().filter(|(at, _)| *at <= now) {
             self.looks.remove(&(at, who));

@@ -1,11 +1,7 @@
 //! Runs failed and cancelled tasks again. An end is final, so each gets a successor, which inherits the workers to avoid.
-//!
-//! [`Event`](crate::hub::Event) is frozen. So a rerun is a submission whose key names the failed tasks, and only this file knows
-//! that encoding. No HTTP header can hold such a key.
-
-use std::fmt::Write;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
+use serde::{Deserialize, Serialize};
 
 use super::stage::TaskStage;
 use crate::dag::{Edge, NAME_MAX};
@@ -13,21 +9,22 @@ use crate::hub::state::State;
 use crate::hub::state::attempt_history::FailureAtWorker;
 use crate::hub::{Hub, Reply, RequestError, Rules, Spec, TaskId, Transition, UserId};
 
-/// The start of a rerun's submission key. The numbers of the tasks follow, each after a space.
-const RERUN_KEY_PREFIX: &str = "\0rerun";
-/// The separator in a key between a task and its cancelled successor that has lost its input. Without that successor, the key would equal
-/// that of the earlier rerun.
-const SUCCESSOR_SEPARATOR: char = '/';
-
 /// A submission that runs failed tasks again.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub struct Rerun {
-    /// The submission's key, which names the failed tasks.
-    pub key: String,
+    pub(crate) failed: Vec<Predecessor>,
     /// The successors, in the order of the failed tasks.
     pub tasks: Vec<Spec>,
     /// The dependencies among the successors.
     pub edges: Vec<Edge>,
+}
+
+/// A task that is run again.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub(crate) struct Predecessor {
+    pub(crate) task: TaskId,
+    /// An earlier successor that was cancelled and has lost its input. It distinguishes this rerun from the earlier one.
+    pub(crate) cancelled_successor: Option<TaskId>,
 }
 
 /// Why tasks cannot run again.
@@ -47,49 +44,49 @@ pub enum RerunError {
     Dependency(TaskId, TaskId),
 }
 
-/// Builds the submission that runs these failed tasks of a user again.
-///
-/// # Errors
-/// The first task that cannot run again.
-pub fn rerun(hub: &Hub, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rerun, RerunError> {
-    let state = &hub.state;
-    let runs = RerunCheck { state, rules: &hub.rules };
-    let failed: OrderedSet<TaskId> = failed.iter().map(|id| runs.run_to_repeat(*id)).collect();
-    let places: OrderedMap<TaskId, u32> = failed.into_iter().zip(0..).collect();
-    let mut names = OrderedSet::new();
-    let mut rerun = Rerun { key: RERUN_KEY_PREFIX.into(), tasks: Vec::new(), edges: Vec::new() };
-    for (&id, &to) in &places {
-        let task = state.tasks.get(&id).filter(|task| task.user == user).ok_or(RerunError::NoTask(id))?;
-        if !runs.is_repeatable(id) {
-            return Err(if runs.has_lost_input(id) {
-                RerunError::NoInput(id)
-            } else {
-                RerunError::NotFailed(id)
-            });
-        }
-        let open_dependencies = if task.pending_dependencies > 0 { &task.dependencies[..] } else { &[] };
-        for &(dependency, data) in open_dependencies {
-            let latest = state.rerun_chain(dependency).last().unwrap_or(dependency);
-            if let Some(&from) = state.rerun_chain(dependency).find_map(|run| places.get(&run)) {
-                rerun.edges.push(Edge { from, to, data });
-            } else if !matches!(hub.stage(latest), Some(TaskStage::Validated(_))) {
-                return Err(RerunError::Dependency(id, latest));
+impl Hub {
+    /// Builds the submission that runs these failed tasks of a user again.
+    ///
+    /// # Errors
+    /// The first task that cannot run again.
+    pub fn rerun(&self, user: UserId, failed: &OrderedSet<TaskId>) -> Result<Rerun, RerunError> {
+        let state = &self.state;
+        let runs = RerunCheck { state, rules: &self.rules };
+        let failed: OrderedSet<TaskId> = failed.iter().map(|id| runs.run_to_repeat(*id)).collect();
+        let places: OrderedMap<TaskId, u32> = failed.into_iter().zip(0..).collect();
+        let mut names = OrderedSet::new();
+        let mut rerun = Rerun::default();
+        for (&id, &to) in &places {
+            let task = state.tasks.get(&id).filter(|task| task.user == user).ok_or(RerunError::NoTask(id))?;
+            if !runs.is_repeatable(id) {
+                return Err(if runs.has_lost_input(id) {
+                    RerunError::NoInput(id)
+                } else {
+                    RerunError::NotFailed(id)
+                });
             }
+            let open_dependencies = if task.pending_dependencies > 0 { &task.dependencies[..] } else { &[] };
+            for &(dependency, data) in open_dependencies {
+                let latest = state.rerun_chain(dependency).last().unwrap_or(dependency);
+                if let Some(&from) = state.rerun_chain(dependency).find_map(|run| places.get(&run)) {
+                    rerun.edges.push(Edge { from, to, data });
+                } else if !matches!(self.stage(latest), Some(TaskStage::Validated(_))) {
+                    return Err(RerunError::Dependency(id, latest));
+                }
+            }
+            let mut spec = task.spec.clone();
+            // The tasks may come from several submissions.
+            if !names.insert(&task.spec.name) {
+                let suffix = format!("#{}", id.0);
+                spec.name.truncate(spec.name.floor_char_boundary(NAME_MAX - suffix.len()));
+                spec.name += &suffix;
+            }
+            rerun.tasks.push(spec);
+            let cancelled_successor = state.rerun_chain(id).nth(1).filter(|run| runs.has_lost_input(*run));
+            rerun.failed.push(Predecessor { task: id, cancelled_successor });
         }
-        let mut spec = task.spec.clone();
-        // The tasks may come from several submissions.
-        if !names.insert(&task.spec.name) {
-            let suffix = format!("#{}", id.0);
-            spec.name.truncate(spec.name.floor_char_boundary(NAME_MAX - suffix.len()));
-            spec.name += &suffix;
-        }
-        rerun.tasks.push(spec);
-        let _ = write!(rerun.key, " {}", id.0);
-        if let Some(cancelled) = state.rerun_chain(id).nth(1).filter(|run| runs.has_lost_input(*run)) {
-            let _ = write!(rerun.key, "{SUCCESSOR_SEPARATOR}{}", cancelled.0);
-        }
+        Ok(rerun)
     }
-    Ok(rerun)
 }
 
 impl State {
@@ -137,15 +134,6 @@ impl RerunCheck<'_> {
 }
 
 impl Transition<'_> {
-    /// The failed tasks that a submission of `count` tasks runs again. `None` if the submission is no rerun.
-    pub(super) fn rerun_predecessors(&self, key: Option<&str>, count: usize) -> Option<Vec<TaskId>> {
-        let numbers = key?.strip_prefix(RERUN_KEY_PREFIX)?.split_whitespace();
-        let failed: Vec<TaskId> = numbers
-            .map(|word| word.split(SUCCESSOR_SEPARATOR).next()?.parse().ok().map(TaskId))
-            .collect::<Option<_>>()?;
-        (self.rules.tracks_incidents() && failed.len() == count).then_some(failed)
-    }
-
     pub(super) fn refused_or_repeated_rerun_reply(&self, user: UserId, failed: &[TaskId]) -> Option<Reply> {
         let runs = RerunCheck { state: self.state, rules: self.rules };
         let successor =

@@ -1,26 +1,11 @@
 //! Graceful shutdowns of workers. Their runs have ended for certain, and their tasks have not made them crash.
 
 use crate::hub::state::State;
-use crate::hub::{CopyId, Event, Output, TaskId, Transition};
+use crate::hub::{Output, TaskId, Transition};
 use crate::trust::Identity;
 
 /// The maximum number of further attempts that a task gains by shutdowns. A task that restarts its own worker must end, too.
 pub(in crate::hub) const SHUTDOWN_RETRIES_MAX: u32 = 100;
-/// The copy number that marks an event as a shutdown. No real copy has it.
-const SHUTDOWN_MARKER: CopyId = CopyId(u64::MAX);
-
-impl Event {
-    /// The event that a worker's incarnation `nonce` shuts down gracefully. [`Event`] is frozen, so this is a report of no real copies.
-    pub(crate) fn shutdown(worker: Identity, nonce: u64) -> Self {
-        Self::Dropped { worker, copies: vec![SHUTDOWN_MARKER, CopyId(nonce)] }
-    }
-
-    /// The worker and its incarnation, if this event was made by [`shutdown`](Self::shutdown).
-    pub(crate) fn as_shutdown(&self) -> Option<(Identity, u64)> {
-        let Self::Dropped { worker, copies } = self else { return None };
-        if let [SHUTDOWN_MARKER, CopyId(nonce)] = copies[..] { Some((*worker, nonce)) } else { None }
-    }
-}
 
 impl State {
     pub(super) fn extra_attempts_for_shutdowns(&self, id: TaskId) -> u32 {

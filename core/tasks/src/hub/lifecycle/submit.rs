@@ -1,22 +1,23 @@
 //! Commands of users: the submission and cancellation of tasks.
 
-use std::sync::Arc;
+use std::borrow::Cow;
 
 use seedbed_contract::CommandId;
 use seedbed_contract::ordered::OrderedSet;
 
 use super::cascade::Cascade;
+use super::rerun::Rerun;
 use super::stage::TaskStage;
 use crate::dag::{self, Edge, TaskGraph};
-use crate::hub::Transition;
 use crate::hub::builtin::queue::Requirements;
-use crate::hub::data::files::Files;
+use crate::hub::data::files::Inputs;
+use crate::hub::encoding::KEEPS_JOB;
 use crate::hub::entry::{Event, Output, Reply, RequestError, Spec, TaskId, UserId};
 use crate::hub::planning::plan::PendingPlan;
 use crate::hub::planning::workers::SubmittedTasks;
 use crate::hub::state::Task;
-use crate::hub::state::jobs::{InputHolders, KEEP_JOB_MARKER};
 use crate::hub::state::profile::Profile;
+use crate::hub::{Rules, Transition};
 
 impl Requirements {
     pub(in crate::hub) fn of(spec: &Spec, profile: Option<&Profile>) -> Self {
@@ -32,26 +33,61 @@ pub(in crate::hub) const TASKS_PER_STEP: usize = 256;
 pub(in crate::hub) struct Submission<'a> {
     command: CommandId,
     user: UserId,
-    /// The idempotency key: if the user has submitted these tasks under it before, the reply is the earlier one.
-    key: Option<&'a str>,
+    kind: Kind<'a>,
     pub(in crate::hub) tasks: &'a [Spec],
     edges: &'a [Edge],
     profiles: &'a [Profile],
+    inputs: Option<&'a Inputs>,
+}
+
+#[derive(Clone, Copy)]
+enum Kind<'a> {
+    Plain,
+    /// If the user has submitted these tasks under this key before, the reply is the earlier one.
+    Keyed(&'a str),
+    Rerun(&'a Rerun),
 }
 
 impl<'a> Submission<'a> {
     pub(in crate::hub) fn from_event(event: &'a Event) -> Option<Self> {
-        let (&command, &user, key, tasks, edges, profiles) = match event {
-            Event::Submit { command, user, tasks, edges } => (command, user, None, tasks, edges, &[][..]),
+        let of = |&command, &user, kind, tasks, edges| Self {
+            command,
+            user,
+            kind,
+            tasks,
+            edges,
+            profiles: &[],
+            inputs: None,
+        };
+        Some(match event {
+            Event::Submit { command, user, tasks, edges } => of(command, user, Kind::Plain, tasks, edges),
             Event::SubmitOnce { command, user, key, tasks, edges } => {
-                (command, user, Some(&**key), tasks, edges, &[][..])
+                of(command, user, Kind::Keyed(key), tasks, edges)
             }
-            Event::SubmitProfiled { command, user, tasks, edges, profiles } => {
-                (command, user, None, tasks, edges, &**profiles)
+            Event::Rerun { command, user, rerun } => {
+                of(command, user, Kind::Rerun(rerun), &rerun.tasks, &rerun.edges)
+            }
+            Event::SubmitProfiled { command, user, tasks, edges, profiles, inputs } => {
+                Self { profiles, inputs: inputs.as_deref(), ..of(command, user, Kind::Plain, tasks, edges) }
             }
             _ => return None,
-        };
-        Some(Self { command, user, key, tasks, edges, profiles })
+        })
+    }
+
+    /// Before version 7 of the decisions, a rerun is only a submission with a key.
+    fn key(self) -> Option<Cow<'a, str>> {
+        match self.kind {
+            Kind::Plain => None,
+            Kind::Keyed(key) => Some(key.into()),
+            Kind::Rerun(rerun) => Some(rerun.key().into()),
+        }
+    }
+
+    /// The failed tasks that the submission runs again.
+    fn predecessors(self, rules: &Rules) -> Option<Vec<TaskId>> {
+        let Kind::Rerun(Rerun { failed, .. }) = self.kind else { return None };
+        (rules.tracks_incidents() && failed.len() == self.tasks.len())
+            .then(|| failed.iter().map(|it| it.task).collect())
     }
 
     /// Whether the submission is so large that each phase takes a step of its own.
@@ -79,18 +115,20 @@ impl Transition<'_> {
         submission: Submission<'_>,
         phase: SubmitPhase,
     ) -> SubmitPhase {
-        let Submission { command, user, key, tasks, edges, profiles } = submission;
+        let Submission { command, user, tasks, edges, profiles, inputs, .. } = submission;
+        let holders = inputs.map(|inputs| &inputs.holders);
         let (first, count) = (TaskId(self.state.next_task), tasks.len() as u32);
         match phase {
             SubmitPhase::Admit => {
-                if let Some(failed) = self.rerun_predecessors(key, tasks.len())
+                if let Some(failed) = submission.predecessors(self.rules)
                     && let Some(reply) = self.refused_or_repeated_rerun_reply(user, &failed)
                 {
                     self.outputs.push(Output::Reply { command, reply });
                     return SubmitPhase::Done;
                 }
-                let reply = match key
-                    .map_or(Ok(None), |key| self.state.submissions.find(user, key, (tasks, edges)))
+                let reply = match submission
+                    .key()
+                    .map_or(Ok(None), |key| self.state.submissions.find(user, &key, (tasks, edges)))
                 {
                     Ok(Some((first, count))) => Reply::Submitted { first, count },
                     earlier => match earlier.and_then(|_| self.validate_submission(tasks, edges, profiles)) {
@@ -112,31 +150,29 @@ impl Transition<'_> {
             SubmitPhase::Accept(graph) => {
                 self.state.next_task += u64::from(count);
                 self.state.open += count;
-                if self.rules.sends_ahead()
-                    || command == KEEP_JOB_MARKER
-                    || self.rules.topology.keeps_unsaved_jobs
+                if self.rules.sends_ahead() || command == KEEPS_JOB || self.rules.topology.keeps_unsaved_jobs
                 {
-                    self.state.jobs.add(first, count, InputHolders::from_profiles(profiles, tasks.len()));
+                    self.state.jobs.add(first, count, holders.cloned());
                 }
                 let topology = &self.rules.topology;
-                let has_places = !edges.is_empty() || profiles.len() > tasks.len();
+                let has_places = !edges.is_empty() || inputs.is_some();
                 if topology.moves_data
-                    && (self.rules.tracks_data() || command == KEEP_JOB_MARKER)
+                    && (self.rules.tracks_data() || command == KEEPS_JOB)
                     && has_places
                     && count > 0
                 {
-                    let files =
-                        Files::from_profiles(profiles, tasks.len()).filter(|_| topology.has_named_files);
+                    let files = inputs.and_then(|inputs| inputs.files.clone());
+                    let files = files.filter(|files| topology.has_named_files && files.fit(tasks.len()));
                     self.state.add_to_catalogue(first, count, files);
                 }
                 *self.state.users.entry(user).or_default() += count;
-                if let Some(failed) = self.rerun_predecessors(key, tasks.len()) {
+                if let Some(failed) = submission.predecessors(self.rules) {
                     self.link_successors(&failed, first);
-                } else if let Some(key) = key {
-                    self.state.submissions.remember(user, key, first, (tasks, edges));
+                } else if let Some(key) = submission.key() {
+                    self.state.submissions.remember(user, &key, first, (tasks, edges));
                 }
                 self.outputs.push(Output::Reply { command, reply: Reply::Submitted { first, count } });
-                self.begin_plan(user, first, SubmittedTasks { tasks, profiles }, &graph)
+                self.begin_plan(user, first, SubmittedTasks { tasks, profiles, holders }, &graph)
                     .map_or(SubmitPhase::Queue(first.0), SubmitPhase::Plan)
             }
             SubmitPhase::Plan(mut planning) => match self.continue_plan(user, tasks, &mut planning) {
@@ -180,9 +216,7 @@ impl Transition<'_> {
     }
 
     fn rejection_reason(&self, spec: &Spec) -> Option<&'static str> {
-        if !spec.call.is_program() {
-            return spec.validation_error();
-        }
+        let Some(program) = spec.call.program() else { return spec.validation_error() };
         if !self.rules.runs_programs() {
             return Some("programs can run once all nodes have started with this release");
         }
@@ -190,8 +224,8 @@ impl Transition<'_> {
         if spec.validation.is_none_or(|own| self.rules.trust_policy(Some(own)).learns_from_checks()) {
             return Some("a program needs a `validation` without spot-checks");
         }
-        let rest = || Spec { call: Arc::default(), ..spec.clone() }.validation_error();
-        spec.call.program_flaw(&spec.needs.tags, self.rules.tracks_incidents()).or_else(rest)
+        let flaw = program.flaw_in_task(&spec.needs.tags, self.rules.tracks_incidents());
+        flaw.or_else(|| spec.call.limits().flaw()).or_else(|| spec.validation_error())
     }
 
     fn create_tasks(

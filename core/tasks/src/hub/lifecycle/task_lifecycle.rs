@@ -300,7 +300,7 @@ impl Transition<'_> {
                 if state.copies.get(&copy).is_some_and(|assignment| assignment.slot == CopyState::Gone) {
                     state.copies.remove(&copy);
                     state.extras.ends.remove(&copy);
-                    state.supplement.started.remove(&copy);
+                    state.timing.started.remove(&copy);
                 }
             }
         }
@@ -366,7 +366,7 @@ impl Transition<'_> {
         self.free_lent_cores(copy);
         let state = &mut *self.state;
         state.extras.ends.remove(&copy);
-        state.supplement.started.remove(&copy);
+        state.timing.started.remove(&copy);
         state.ahead.renewed.remove(&copy);
         let assignment = state.copies.remove(&copy)?;
         if let Some(task) = state.tasks.get_mut(&assignment.task) {

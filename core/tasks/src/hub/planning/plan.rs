@@ -22,14 +22,6 @@ use crate::hub::entry::{Spec, TaskId, UserId};
 use crate::hub::state::Task;
 use crate::trust::Identity;
 
-/// The maximum number of tasks in a planned workflow, before version 6 of the decisions. Since then, the tasks and edges times the workers
-/// may be up to [`TABLE_MAX`](crate::dag::TABLE_MAX).
-pub const PLANNED_TASKS_MAX: usize = 2_000;
-/// The maximum number of edges in a planned workflow, before version 6 of the decisions.
-pub const PLANNED_EDGES_MAX: usize = 20_000;
-/// The maximum number of cores in a plan, before version 6 of the decisions. The plan takes those of the fastest workers.
-pub const PLANNED_CORES_MAX: usize = 64;
-
 /// The number of tasks and edges that one step plans for up to [`WORKERS_PER_STEP`] workers. Each takes about a microsecond in all.
 const TASKS_AND_EDGES_PER_STEP: usize = 1024;
 const WORKERS_PER_STEP: usize = 64;
@@ -98,7 +90,7 @@ impl Transition<'_> {
         submitted: SubmittedTasks<'_>,
         graph: &TaskGraph,
     ) -> Option<Box<PendingPlan>> {
-        let SubmittedTasks { tasks, profiles } = submitted;
+        let SubmittedTasks { tasks, profiles, .. } = submitted;
         let is_workflow = graph.edges().next().is_some()
             || profiles.iter().any(|profile| profile.in_workflow)
             || tasks.len() > 1 && self.plans_bags();

@@ -106,14 +106,14 @@ impl Transition<'_> {
         worker_ids: &[Identity],
     ) {
         let now = self.state.now;
-        let grace = if self.rules.has_v6_state() { PLAN_SLACK } else { Duration::ZERO };
+        let grace = if self.rules.saves_timing() { PLAN_SLACK } else { Duration::ZERO };
         let mut last_on_core: OrderedMap<(usize, usize), TaskId> = OrderedMap::new();
         for (nth, at) in order.iter().enumerate() {
             let id = TaskId(first.0 + *at as u64);
             let booking = bookings[*at];
             let worker = worker_ids[booking.worker];
             let mut before = None;
-            if self.rules.has_v6_state() {
+            if self.rules.saves_timing() {
                 let length = booking.finish - booking.start;
                 let sequence = first.0 + nth as u64;
                 self.add_run(PlannedRun { start: now + booking.start, sequence, task: id, length, worker });
@@ -125,7 +125,7 @@ impl Transition<'_> {
                 before.after = Some(id);
             }
             let until = now + booking.finish * u64::from(self.rules.hub.plan_times) + grace;
-            if self.rules.has_v6_state() {
+            if self.rules.saves_timing() {
                 // Even a task that never becomes ready must give up its turn, because other workflows wait behind it.
                 self.state.alarms.insert((until, Alarm::Plan(id)));
             }
@@ -137,13 +137,13 @@ impl Transition<'_> {
     }
 
     fn add_run(&mut self, turn: PlannedRun) {
-        let turns = &mut self.state.supplement.turns;
+        let turns = &mut self.state.timing.turns;
         let displaced =
             turns.on_worker(turn.worker).next().filter(|first| turn < **first).map(|first| first.task);
         turns.insert(turn);
         // The worker would start these copies before the new task.
         self.recall_while(turn.worker, |state, id| {
-            state.supplement.turns.by_task.get(&id).is_some_and(|other| *other > turn)
+            state.timing.turns.by_task.get(&id).is_some_and(|other| *other > turn)
         });
         // The new task fits into the time for which the displaced one waits, so that one must not block the worker's queue.
         if let Some(displaced) = displaced {
@@ -180,7 +180,7 @@ impl Transition<'_> {
             }
         }
         state.extras.arrivals.remove(&id);
-        let next = state.supplement.turns.remove(id).or(place.after);
+        let next = state.timing.turns.remove(id).or(place.after);
         self.unbind_from_worker(id, place.worker);
         self.recall_copy(id, place.worker);
         self.update_queue_entry(id);
@@ -199,7 +199,7 @@ impl Transition<'_> {
         let Some(task) = state.tasks.get(&id).filter(|task| task.stage.is_ready()) else { return true };
         let Some(place) = &task.place else { return true };
         let who = place.worker;
-        let turns = &state.supplement.turns;
+        let turns = &state.timing.turns;
         let is_planned = |id| state.tasks.get(&id).is_some_and(|task| task.place.is_some());
         let has_turn = match turns.is_planned_on(id, who) {
             true => turns.first_task(who) == Some(id),

@@ -7,7 +7,6 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::Rate;
 use seedbed_sort::ColdSort;
 
-use super::plan::{PLANNED_CORES_MAX, PLANNED_EDGES_MAX, PLANNED_TASKS_MAX};
 use crate::cluster::hub_node::node;
 use crate::dag::{
     Agenda, Costs, Demands, Execution, Host, Instance, Link, Network, Occupancy, PROCESSORS_MAX, Platform,
@@ -15,6 +14,7 @@ use crate::dag::{
 };
 use crate::hub::Transition;
 use crate::hub::dispatch::overrides::Override;
+use crate::hub::earlier::idle_platform;
 use crate::hub::entry::{Needs, Spec};
 use crate::hub::state::jobs::InputHolders;
 use crate::hub::state::profile::Profile;
@@ -25,13 +25,14 @@ use crate::trust::{Fixed, Identity};
 pub(in crate::hub) struct SubmittedTasks<'a> {
     pub(in crate::hub) tasks: &'a [Spec],
     pub(in crate::hub) profiles: &'a [Profile],
+    pub(in crate::hub) holders: Option<&'a InputHolders>,
 }
 
 /// The workers for which a workflow is planned, the fastest first.
 pub(in crate::hub) struct PlanWorkers<'a>(Vec<(Identity, &'a Worker)>);
 
 /// A task's needs and minimum trust, which decide which workers can take it.
-type Requirements<'a> = (&'a Needs, Fixed);
+pub(in crate::hub) type Requirements<'a> = (&'a Needs, Fixed);
 
 impl PlanWorkers<'_> {
     pub(in crate::hub) fn identities(&self) -> Vec<Identity> {
@@ -68,7 +69,7 @@ impl PlanWorkers<'_> {
         let is_equal = |one: &Worker, other: &Worker| {
             one.capacity.speed == other.capacity.speed && one.capacity.rate == other.capacity.rate
         };
-        let homes = InputHolders::from_profiles(submitted.profiles, submitted.tasks.len());
+        let homes = submitted.holders;
         let row = |(at, spec): (usize, &Spec)| {
             let mut row = Vec::with_capacity(count);
             let profile = submitted.profiles.get(at).filter(|profile| !profile.times.is_empty());
@@ -101,14 +102,12 @@ impl PlanWorkers<'_> {
     }
 }
 
-fn link_to(worker: &Worker) -> Link {
+pub(in crate::hub) fn link_to(worker: &Worker) -> Link {
     Link { latency: Duration::ZERO, bandwidth: worker.capacity.rate }
 }
 
 impl Transition<'_> {
     /// The workers that could take one of these tasks.
-    ///
-    /// Before version 6 of the decisions, a worker had to suit all tasks, and to be among the `candidates` with most free cores.
     pub(in crate::hub) fn planning_workers(&self, tasks: &[Spec]) -> PlanWorkers<'_> {
         let all = &self.state.workers;
         let mut kinds: Vec<Requirements<'_>> = tasks.iter().map(|spec| (&spec.needs, spec.trust)).collect();
@@ -119,18 +118,17 @@ impl Transition<'_> {
             workers =
                 all.iter().filter(|it| kinds.iter().any(|kind| self.worker_suits(*it, *kind))).collect();
         } else {
-            let suits_all = |it: &(Identity, &Worker)| kinds.iter().all(|kind| self.worker_suits(*it, *kind));
-            let limit = self.rules.hub.candidates_max();
-            workers = all.by_most_free_cores().take(limit).filter(suits_all).collect();
-            if workers.is_empty() {
-                workers = all.iter().take(limit).filter(suits_all).collect();
-            }
+            workers = self.first_workers_suiting_all(&kinds);
         }
         workers.cold_sort_by_key(|(who, worker)| (Reverse(worker.capacity.speed), *who));
         PlanWorkers(workers)
     }
 
-    fn worker_suits(&self, (who, worker): (Identity, &Worker), (needs, trust): Requirements<'_>) -> bool {
+    pub(in crate::hub) fn worker_suits(
+        &self,
+        (who, worker): (Identity, &Worker),
+        (needs, trust): Requirements<'_>,
+    ) -> bool {
         worker.could_take(needs) && self.state.is_trusted(who, trust)
     }
 
@@ -144,17 +142,13 @@ impl Transition<'_> {
         if workers.0.is_empty() {
             return Err(Override::WithoutWorkers);
         }
-        let edges = graph.edges().count();
         let (hosts, demands) = if self.rules.considers_all_workers() {
-            if (graph.len() + edges).saturating_mul(workers.0.len()) > TABLE_MAX {
+            if (graph.len() + graph.edges().count()).saturating_mul(workers.0.len()) > TABLE_MAX {
                 return Err(Override::TooLarge);
             }
             (self.platform_hosts(workers, graph.len()), self.task_demands(workers, submitted.tasks)?)
         } else {
-            if graph.len() > PLANNED_TASKS_MAX || edges > PLANNED_EDGES_MAX {
-                return Err(Override::TooLarge);
-            }
-            idle_platform(workers, graph.len())
+            idle_platform(&workers.0, graph)?
         };
         let times = workers.task_times(submitted, hosts.len());
         Platform::new(graph.clone(), times, hosts, demands).map_err(|_| Override::TooLarge)
@@ -210,7 +204,7 @@ impl Transition<'_> {
                 occupancy.occupy(start, length, needs.resources());
             }
         };
-        let turns = &state.supplement.turns;
+        let turns = &state.timing.turns;
         for (_, id) in worker.line.iter().filter(|(_, id)| !turns.is_planned_on(*id, who)) {
             let task = &state.tasks[id];
             let length = worker.compute_time(state.work_at_unit_speed(*id, who))
@@ -222,21 +216,6 @@ impl Transition<'_> {
         }
         occupancy
     }
-}
-
-/// The hosts and demands before version 6 of the decisions: the first cores of these workers, all idle, and one core for each task.
-fn idle_platform(workers: &PlanWorkers<'_>, tasks: usize) -> (Vec<Host>, Demands) {
-    let mut left = PLANNED_CORES_MAX;
-    let hosts = workers.0.iter().map_while(|(_, worker)| {
-        let cores = left.min(worker.capacity.cores as usize);
-        left -= cores;
-        (cores > 0).then(|| Host { agenda: Agenda::new(cores, None), link: link_to(worker) })
-    });
-    let hosts: Vec<Host> = hosts.collect();
-    let mut demands = Demands::default();
-    let kind = demands.add_kind(Resources::default(), vec![true; hosts.len()]);
-    (0..tasks).for_each(|_| demands.add_task(kind));
-    (hosts, demands)
 }
 
 impl Needs {

@@ -7,7 +7,7 @@ use seedbed_contract::Time;
 use serde::{Deserialize, Serialize};
 
 use super::{State, Task};
-use crate::call::{Call, stand_in};
+use crate::call::{Call, ServiceCall, stand_in};
 use crate::hub::{CopyId, Hub, TaskId, TaskStage};
 use crate::program::{FailureKind, ProgramCall};
 use crate::trust::Identity;
@@ -54,9 +54,9 @@ pub struct Run {
 impl Task {
     /// Whether the task is validated or cancelled, and its input is long enough to drop. No HTTP route returns an input, and before version
     /// 8 of the decisions only a failed task can run again.
-    fn has_droppable_input(&self) -> bool {
+    pub(in crate::hub) fn has_droppable_input(&self) -> bool {
         matches!(self.stage, TaskStage::Validated(_) | TaskStage::Cancelled)
-            && self.spec.call.argument.len() > KEPT_INPUT_BYTES_MAX
+            && self.spec.call.argument_length() > KEPT_INPUT_BYTES_MAX
     }
 }
 
@@ -88,31 +88,25 @@ impl State {
     /// Frees the input of a task that has ended, unless it is short or still needed. The values of a program stay.
     pub(in crate::hub) fn drop_input(&mut self, id: TaskId) {
         if let Some(task) = self.tasks.get(&id).filter(|task| task.has_droppable_input()) {
-            self.attempt_history_mut(id).fingerprint = Some(stand_in(&task.spec.call.argument).into());
+            self.attempt_history_mut(id).fingerprint = Some(stand_in(&task.spec.call.argument()).into());
             self.clear_input(id);
         }
     }
 
-    fn clear_input(&mut self, id: TaskId) {
+    pub(in crate::hub) fn clear_input(&mut self, id: TaskId) {
         let Some(task) = self.tasks.get_mut(&id) else { return };
-        let call = &*task.spec.call;
-        task.spec.call = Arc::new(match ProgramCall::of(call) {
-            Some(program) => ProgramCall { input: Bytes::new(), ..program }.into_call(call.limits),
-            None => Call { argument: Bytes::new(), ..*call },
+        task.spec.call = Arc::new(match &*task.spec.call {
+            Call::Service(call) => Call::Service(ServiceCall { argument: Bytes::new(), ..*call }),
+            Call::Program(program, limits) => {
+                Call::Program(ProgramCall { input: Bytes::new(), ..program.clone() }, *limits)
+            }
+            Call::EndOfRun => return,
         });
         // The remaining copies are lost or revoked, so they are never sent again.
         for copy in &task.copies {
             if let Some(assignment) = self.copies.get_mut(copy) {
                 assignment.call = Arc::clone(&task.spec.call);
             }
-        }
-    }
-
-    /// Frees the inputs of tasks that ended before version 7 of the decisions. It keeps no fingerprints, which would take too long.
-    pub(in crate::hub) fn drop_old_inputs(&mut self) {
-        let ended = self.tasks.iter().filter(|(_, task)| task.load().has_droppable_input()).map(|(id, _)| id);
-        for id in ended.collect::<Vec<_>>() {
-            self.clear_input(id);
         }
     }
 }
@@ -123,7 +117,7 @@ impl Hub {
         let Some(answer) = self.answer(id).map(Self::text) else { return false };
         match self.state.trails.get(&id).and_then(|trail| trail.fingerprint.as_deref()) {
             Some(fingerprint) => answer == fingerprint,
-            None => answer == stand_in(&self.state.tasks[&id].spec.call.argument),
+            None => answer == stand_in(&self.state.tasks[&id].spec.call.argument()),
         }
     }
 }

@@ -157,7 +157,7 @@ impl Hub {
         if task.place.is_some() && !place.is_some_and(|place| is_planned(&place.worker)) {
             return Err(Breach::Plan(id));
         }
-        let has_turn_at = self.state.supplement.turns.worker_of(id);
+        let has_turn_at = self.state.timing.turns.worker_of(id);
         if has_turn_at.is_some() && has_turn_at != place.map(|place| place.worker) {
             return Err(Breach::Plan(id));
         }

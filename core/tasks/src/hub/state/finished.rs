@@ -82,8 +82,8 @@ mod tests {
             }
             (0..pops).for_each(|_| assert_eq!(queue.pop_front(), model.pop_front()));
             assert!(queue.iter_from(PAGE_LEN - 2).eq(model.iter().skip(PAGE_LEN - 2)));
-            let bytes = postcard::to_allocvec(&model).unwrap();
-            assert_eq!(postcard::to_allocvec(&queue).unwrap(), bytes);
+            let bytes = postcard::to_vec(&model).unwrap();
+            assert_eq!(postcard::to_vec(&queue).unwrap(), bytes);
             assert_eq!(postcard::from_bytes::<FinishedTasks>(&bytes).unwrap(), queue);
         }
     }

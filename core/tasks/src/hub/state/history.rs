@@ -9,17 +9,14 @@ use seedbed_contract::ordered::SharedMap;
 use serde::{Deserialize, Serialize};
 
 use super::State;
-use super::incidents::WorkerIncidents;
-use super::profile::ProfileState;
-use super::since_v6::StateSinceV6;
 use crate::dag::Edge;
 use crate::hub::entry::{RequestError, Spec, TaskId, UserId};
 use crate::hub::lifecycle::stage::TaskStage;
 
 /// The maximum number of submissions whose keys the hub remembers.
-pub const KEYS_MAX: usize = 100_000;
+pub(crate) const KEYS_MAX: usize = 100_000;
 /// The maximum length of a failure's reason, in bytes.
-pub const REASON_BYTES_MAX: usize = 300;
+pub(crate) const REASON_BYTES_MAX: usize = 300;
 
 /// The history of a task. Times are those of the wall clock, and zero if they are unknown.
 #[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
@@ -63,7 +60,7 @@ impl PartialEq for Submissions {
     }
 }
 
-type SubmissionKey = (UserId, Arc<str>);
+pub(in crate::hub) type SubmissionKey = (UserId, Arc<str>);
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Submission {
@@ -75,7 +72,7 @@ pub(in crate::hub) struct Submission {
 
 fn content_hash(tasks: &[Spec], edges: &[Edge]) -> [u8; 32] {
     // Writing to memory fails only if there is none left.
-    *blake3::hash(&postcard::to_allocvec(&(tasks, edges)).unwrap_or_default()).as_bytes()
+    *blake3::hash(&postcard::to_vec(&(tasks, edges)).unwrap_or_default()).as_bytes()
 }
 
 impl Submissions {
@@ -131,68 +128,7 @@ impl Submissions {
     }
 }
 
-/// The clock offset, task histories and submission keys, which a checkpoint stores after the main state.
-#[derive(Default, Deserialize, Serialize)]
-struct CheckpointTrailer {
-    epoch: Time,
-    tasks: Vec<(TaskId, TaskHistory)>,
-    submissions: Vec<(SubmissionKey, Submission)>,
-}
-
 impl State {
-    /// The state in the form of a checkpoint.
-    ///
-    /// # Errors
-    /// If it cannot be encoded.
-    pub fn encode(&self) -> Result<Vec<u8>, postcard::Error> {
-        let trailer = CheckpointTrailer {
-            epoch: self.epoch,
-            tasks: self.tasks.iter().map(|(id, task)| (id, task.load().history.clone())).collect(),
-            submissions: self.submissions.iter_from(0).map(|(key, it)| (key.clone(), *it)).collect(),
-        };
-        let bytes =
-            postcard::to_extend(&self.extras, postcard::to_extend(&trailer, postcard::to_allocvec(self)?)?)?;
-        if self.incidents != WorkerIncidents::default() || !self.trails.is_empty() {
-            let trails: Vec<_> = self.trails.iter().collect();
-            postcard::to_extend(&(&self.supplement, &self.incidents, trails), bytes)
-        } else if self.supplement == StateSinceV6::default() {
-            Ok(bytes)
-        } else {
-            postcard::to_extend(&self.supplement, bytes)
-        }
-    }
-
-    /// Reads a checkpoint.
-    ///
-    /// # Errors
-    /// If the bytes are not a checkpoint of this or an earlier version.
-    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
-        let (mut state, rest): (Self, _) = postcard::take_from_bytes(bytes)?;
-        let (trailer, rest): (CheckpointTrailer, _) =
-            if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
-        let (extras, rest): (ProfileState, _) =
-            if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
-        state.restore_profiles(extras);
-        let (supplement, rest): (StateSinceV6, _) =
-            if rest.is_empty() { Default::default() } else { postcard::take_from_bytes(rest)? };
-        state.supplement = supplement;
-        if !rest.is_empty() {
-            let (incidents, trails): (_, Vec<_>) = postcard::from_bytes(rest)?;
-            state.restore_incidents(incidents);
-            for (id, trail) in trails {
-                state.trails.insert(id, trail);
-            }
-        }
-        state.epoch = trailer.epoch;
-        for (id, history) in trailer.tasks {
-            if let Some(task) = state.tasks.get_mut(&id) {
-                task.history = history;
-            }
-        }
-        trailer.submissions.into_iter().for_each(|(key, it)| state.submissions.insert(key, it));
-        Ok(state)
-    }
-
     /// The current time by the wall clock; zero if it is unknown.
     pub(in crate::hub) fn wall_clock(&self) -> Time {
         if self.epoch == Time::ZERO { Time::ZERO } else { Time(self.epoch.0.saturating_add(self.now.0)) }

@@ -67,7 +67,7 @@ impl WorkerIncidents {
 }
 
 impl State {
-    pub(super) fn restore_incidents(&mut self, incidents: WorkerIncidents) {
+    pub(in crate::hub) fn restore_incidents(&mut self, incidents: WorkerIncidents) {
         let failing: Vec<Identity> = incidents.failures.keys().copied().collect();
         self.incidents = incidents;
         failing.into_iter().for_each(|who| self.index_quarantines(who));
@@ -85,7 +85,7 @@ impl Hub {
     /// The encoded size of the incidents, attempt histories and orphaned runs, which the serialised state leaves out.
     pub(crate) fn incident_bytes(&self) -> u64 {
         let trails: Vec<_> = self.state.trails.iter().collect();
-        postcard::to_allocvec(&(&self.state.incidents, trails, &self.state.strays))
+        postcard::to_vec(&(&self.state.incidents, trails, &self.state.strays))
             .map_or(0, |bytes| bytes.len() as u64)
     }
 }

@@ -1,24 +1,20 @@
 //! Jobs: the tasks of one submission, and the nodes that store their inputs.
 //!
 //! Releases before 0.2.4 cannot read a checkpoint with jobs, and a hub must keep nothing that its checkpoints lack. So before version 9 of
-//! the decisions, the hub keeps only the jobs of submissions with [`KEEP_JOB_MARKER`].
+//! the decisions, the hub keeps only the jobs of submissions with [`KEEPS_JOB`](crate::hub::encoding::KEEPS_JOB).
 
 use std::sync::Arc;
 
+use seedbed_contract::NodeId;
 use seedbed_contract::ordered::SharedMap;
-use seedbed_contract::{CommandId, Duration, NodeId};
 use serde::{Deserialize, Serialize};
 
-use super::profile::Profile;
 use crate::cluster::hub_node::node;
 use crate::hub::{Hub, TaskId};
 use crate::trust::Identity;
 
-/// The command id that marks a submission made when all members could read jobs. It may precede the entry with the latest rules.
-pub(crate) const KEEP_JOB_MARKER: CommandId = CommandId(u64::MAX);
-
 /// The nodes that store the inputs of a submission from the start, also called its homes. Without any, the inputs come from the hub.
-#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, Deserialize, Eq, Hash, PartialEq, Serialize)]
 pub(crate) struct InputHolders {
     /// The node that has offloaded the tasks. It has their inputs, and gets their outputs.
     pub(crate) origin: Option<NodeId>,
@@ -28,32 +24,6 @@ pub(crate) struct InputHolders {
 }
 
 impl InputHolders {
-    /// A placeholder for the origin in a new command. The node that receives the command replaces it with itself.
-    pub(crate) const RECEIVER: NodeId = NodeId(u32::MAX);
-
-    /// Encodes the input holders as an extra profile after those of the tasks, because commands and events are frozen.
-    pub(crate) fn append_to(&self, profiles: &mut Vec<Profile>, tasks: usize) {
-        let encode = |node: &NodeId| Duration::from_nanos(node.0.into());
-        profiles.resize(profiles.len().max(tasks + 1), Profile::default());
-        profiles[tasks] = Profile {
-            estimate: self.origin.as_ref().map(encode),
-            times: self.holders.iter().map(encode).collect(),
-            spans: self.is_from_hub,
-            ..Profile::default()
-        };
-    }
-
-    /// Decodes the input holders that [`append_to`](Self::append_to) has encoded.
-    pub(crate) fn from_profiles(profiles: &[Profile], tasks: usize) -> Option<Self> {
-        let decode = |time: &Duration| NodeId(time.as_nanos() as u32);
-        let Profile { estimate, times, spans, .. } = profiles.get(tasks)?;
-        Some(Self {
-            origin: estimate.as_ref().map(decode),
-            is_from_hub: *spans,
-            holders: times.iter().map(decode).collect(),
-        })
-    }
-
     /// The nodes that have the input of the task at this position in the submission.
     pub(in crate::hub) fn holders_at(&self, position: usize, tasks: usize) -> impl Iterator<Item = NodeId> {
         let each = self.holders.len() / tasks;

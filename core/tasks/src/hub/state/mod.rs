@@ -12,8 +12,8 @@ pub(super) mod orphaned_runs;
 mod packed_tasks;
 pub(super) mod pages;
 pub(super) mod profile;
-pub(super) mod since_v6;
 pub(super) mod tasks;
+pub(super) mod timing;
 pub(super) mod view;
 pub(crate) mod wait_reasons;
 pub(super) mod workers;
@@ -42,8 +42,8 @@ use incidents::WorkerIncidents;
 use jobs::Jobs;
 use orphaned_runs::OrphanedRuns;
 use profile::ProfileState;
-use since_v6::StateSinceV6;
 use tasks::Tasks;
+use timing::Timing;
 use workers::Workers;
 
 /// The whole state of a hub: a value that can be stored, and restored with [`Hub::resume`](super::Hub::resume).
@@ -83,7 +83,7 @@ pub struct State {
     #[serde(skip)]
     pub(super) extras: ProfileState,
     #[serde(skip)]
-    pub(super) supplement: StateSinceV6,
+    pub(super) timing: Timing,
     #[serde(skip)]
     pub(super) incidents: WorkerIncidents,
     /// The failures, free attempts and reruns of those tasks that have any.
@@ -133,7 +133,7 @@ pub(super) struct Task {
     /// The number of copies under a lease.
     pub(super) live: u32,
     /// All known copies, of any attempt.
-    pub(super) copies: SmallVec<[CopyId; 2]>,
+    pub(super) copies: SmallVec<CopyId, 2>,
     /// Whether a copy of this attempt was lost with its worker.
     pub(super) has_lost: bool,
     /// The number of spot-checks for the voters of this attempt.
@@ -286,7 +286,7 @@ impl State {
             epoch: Time::ZERO,
             submissions: Submissions::default(),
             extras: ProfileState::default(),
-            supplement: StateSinceV6::default(),
+            timing: Timing::default(),
             incidents: WorkerIncidents::default(),
             trails: SharedMap::default(),
             strays: OrphanedRuns::default(),

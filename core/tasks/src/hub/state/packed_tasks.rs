@@ -8,7 +8,7 @@
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
-use seedbed_contract::__private::Encoded;
+use seedbed_contract::encoded::Encoded;
 use serde::{Serialize, Serializer};
 
 use super::Task;
@@ -52,9 +52,9 @@ impl PackedTasks {
         let mut bytes = Vec::new();
         let mut ends = Vec::new();
         for task in tasks {
-            bytes = postcard::to_extend(task, bytes).ok()?;
+            bytes = postcard::serialize_with_flavor(task, bytes).ok()?;
             let end_of_task = u32::try_from(bytes.len()).ok()?;
-            bytes = postcard::to_extend(&task.history, bytes).ok()?;
+            bytes = postcard::serialize_with_flavor(&task.history, bytes).ok()?;
             ends.push(EndOffsets { task: end_of_task, history: u32::try_from(bytes.len()).ok()? });
         }
         Some(Self { bytes: bytes.as_slice().into(), ends: ends.into(), decoded: OnceLock::new() })

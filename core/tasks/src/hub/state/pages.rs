@@ -15,8 +15,8 @@ use super::history::{Submissions, TaskHistory};
 use super::incidents::WorkerIncidents;
 use super::jobs::Jobs;
 use super::orphaned_runs::OrphanedRuns;
-use super::since_v6::StateSinceV6;
 use super::tasks::Tasks;
+use super::timing::Timing;
 use super::{Alarm, Assignment, State, Task};
 use crate::hub::builtin::queue::{Key, LaneId};
 use crate::hub::custom::PolicyFactories;
@@ -77,7 +77,7 @@ fn fill_page<P, I: Serialize>(kind: u8, items: impl Iterator<Item = (P, I)>) -> 
             return (bytes, Some(place));
         }
         // Writing to memory fails only if there is none left.
-        bytes = postcard::to_extend(&item, bytes).unwrap_or_default();
+        bytes = postcard::serialize_with_flavor(&item, bytes).unwrap_or_default();
     }
     (bytes, None)
 }
@@ -157,7 +157,7 @@ impl Hub {
                 (bytes, (to < rest.len()).then_some(Cursor::Rest(to)))
             }
         };
-        let next = next.and_then(|place| postcard::to_allocvec(&place).ok()).map(Bytes::from);
+        let next = next.and_then(|place| postcard::to_vec(&place).ok()).map(Bytes::from);
         Page { bytes: bytes.into(), next }
     }
 
@@ -171,23 +171,25 @@ impl Hub {
     pub fn rest(&self, more: &impl Serialize) -> Bytes {
         let encode = || {
             let small = self.state.without_paged_parts();
-            let bytes = postcard::to_allocvec(&(self.rules.event(), more))?;
-            let mut bytes =
-                postcard::to_extend(&small.extras, postcard::to_extend(&(small.epoch, &small), bytes)?)?;
-            if self.rules.has_v6_state() {
-                bytes = postcard::to_extend(&self.state.supplement, bytes)?;
+            let bytes = postcard::to_vec(&(self.rules.event(), more))?;
+            let mut bytes = postcard::serialize_with_flavor(
+                &small.extras,
+                postcard::serialize_with_flavor(&(small.epoch, &small), bytes)?,
+            )?;
+            if self.rules.saves_timing() {
+                bytes = postcard::serialize_with_flavor(&self.state.timing, bytes)?;
             }
             if self.rules.tracks_incidents() {
-                bytes = postcard::to_extend(&self.state.incidents, bytes)?;
+                bytes = postcard::serialize_with_flavor(&self.state.incidents, bytes)?;
             }
             if self.rules.tracks_orphaned_runs() {
-                bytes = postcard::to_extend(&self.state.strays, bytes)?;
+                bytes = postcard::serialize_with_flavor(&self.state.strays, bytes)?;
             }
             if self.rules.sends_ahead() {
-                bytes = postcard::to_extend(&self.state.ahead, bytes)?;
+                bytes = postcard::serialize_with_flavor(&self.state.ahead, bytes)?;
             }
             if self.rules.counts_shutdowns() {
-                postcard::to_extend(&(&self.state.shutdowns, &self.state.catalogue.losses), bytes)
+                postcard::serialize_with_flavor(&(&self.state.shutdowns, &self.state.catalogue.losses), bytes)
             } else {
                 Ok(bytes)
             }
@@ -201,7 +203,7 @@ impl Hub {
 impl HubLoader {
     /// A loader for a hub with the custom policies of these rules. The default one is for built-in policies.
     #[must_use]
-    pub fn with_policies_of(rules: &Rules) -> Self {
+    pub(crate) fn with_policies_of(rules: &Rules) -> Self {
         Self { factories: rules.factories.clone(), topology: rules.topology.clone(), ..Self::default() }
     }
 
@@ -273,8 +275,8 @@ impl HubLoader {
         queue.into_iter().for_each(|(lane, key, id)| state.queue.push(lane, key, id));
         let (extras, mut policies) = postcard::take_from_bytes(rest).ok()?;
         state.restore_profiles(extras);
-        if rules.has_v6_state() {
-            (state.supplement, policies) = postcard::take_from_bytes(policies).ok()?;
+        if rules.saves_timing() {
+            (state.timing, policies) = postcard::take_from_bytes(policies).ok()?;
         }
         if rules.tracks_incidents() {
             let (incidents, after) = postcard::take_from_bytes(policies).ok()?;
@@ -323,7 +325,7 @@ impl State {
             epoch: self.epoch,
             submissions: Submissions::default(),
             extras: self.extras.clone(),
-            supplement: StateSinceV6::default(),
+            timing: Timing::default(),
             incidents: WorkerIncidents::default(),
             trails: SharedMap::default(),
             strays: OrphanedRuns::default(),

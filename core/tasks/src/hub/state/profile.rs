@@ -27,7 +27,7 @@ pub struct Profile {
 impl Profile {
     /// The run time on this worker; none if its speed decides.
     #[must_use]
-    pub fn time_on(&self, who: Identity) -> Option<Duration> {
+    pub(crate) fn time_on(&self, who: Identity) -> Option<Duration> {
         // Node 1 takes the first time. So node 0, which computes only with `hubs_compute`, takes the last one.
         let worker = (who.0 as u32 as usize + self.times.len()).saturating_sub(1);
         self.times.get(worker.checked_rem(self.times.len())?).copied()

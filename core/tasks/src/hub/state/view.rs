@@ -110,7 +110,7 @@ impl Hub {
 
     /// Whether the worker has or had this task, which is undecided.
     #[must_use]
-    pub fn is_asked(&self, who: Identity, id: TaskId) -> bool {
+    pub(crate) fn is_asked(&self, who: Identity, id: TaskId) -> bool {
         self.state.seats.get(&who).is_some_and(|tasks| tasks.contains(&id))
     }
 
@@ -218,7 +218,7 @@ impl Hub {
 
     /// The cores that a copy occupies on workers other than the one that computes it.
     #[must_use]
-    pub fn further_cores(&self, copy: CopyId) -> &[(Identity, u32)] {
+    pub(crate) fn further_cores(&self, copy: CopyId) -> &[(Identity, u32)] {
         self.state.extras.parts.get(&copy).map_or(&[], Vec::as_slice)
     }
 
@@ -265,7 +265,7 @@ impl Hub {
 
     /// The reference run of the hub's own node, if there is one. After a restart, the node must start it again.
     #[must_use]
-    pub fn reference_run(&self) -> Option<(CopyId, &Arc<Call>, Duration)> {
+    pub(crate) fn reference_run(&self) -> Option<(CopyId, &Arc<Call>, Duration)> {
         self.state
             .reference_run
             .as_ref()
@@ -280,7 +280,7 @@ impl Hub {
 
     /// The task of a copy, and whether the copy is a spot-check.
     #[must_use]
-    pub fn task_of(&self, copy: CopyId) -> Option<(TaskId, bool)> {
+    pub(crate) fn task_of(&self, copy: CopyId) -> Option<(TaskId, bool)> {
         self.state.assignment(copy).map(|assignment| (assignment.task, assignment.right.is_some()))
     }
 

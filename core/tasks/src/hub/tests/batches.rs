@@ -3,10 +3,8 @@
 mod strays;
 
 use super::*;
-use crate::__private::{
-    ProgramCall, RerunError, failed_start, failure, refusal, rerun, task_details, worker_details,
-};
 use crate::call::{Call, Limits, TIME_MAX};
+use crate::program::{ProgramCall, failed_start, failure, refusal};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -21,7 +19,7 @@ fn offer() -> Capacity {
 fn program(name: usize, retries: u32) -> Spec {
     let values = [("index".into(), name.to_string())].into();
     let call = ProgramCall { name: "p".into(), values, input: vec![7; 1_000].into(), is_compared: false };
-    let call = Arc::new(call.into_call(Limits { time: TIME_MAX, ..Limits::default() }));
+    let call = Arc::new(Call::Program(call, Limits { time: TIME_MAX, ..Limits::default() }));
     let needs = Needs { tags: offer().tags, ..spec(name).needs };
     Spec { call, needs, retries, validation: Some(Validation::None), ..spec(name) }
 }
@@ -45,13 +43,6 @@ impl Bench {
     /// The same with the decisions of 709f9ef, which replace a lost run at once.
     fn before_strays(parameters: &Parameters, workers: u64) -> Self {
         let mut bench = Self::with(Arc::new(rules(parameters, Validation::None).for_protocol(6)));
-        (1..=workers).for_each(|worker| bench.boot(worker));
-        bench
-    }
-
-    fn of_version(version: u16, workers: u64) -> Self {
-        let mut bench =
-            Self::with(Arc::new(rules(&Parameters::default(), Validation::None).for_protocol(version)));
         (1..=workers).for_each(|worker| bench.boot(worker));
         bench
     }
@@ -128,18 +119,12 @@ impl Bench {
     }
 
     fn wait(&self, task: u64) -> String {
-        task_details(&self.hub, TaskId(task)).unwrap().wait.unwrap().what
+        self.hub.task_details(TaskId(task)).unwrap().wait.unwrap().what
     }
 
     fn run_again(&mut self, tasks: impl IntoIterator<Item = u64>) -> Result<Output, RerunError> {
-        let it = rerun(&self.hub, UserId(0), &tasks.into_iter().map(TaskId).collect())?;
-        let event = Event::SubmitOnce {
-            command: CommandId(1),
-            user: UserId(0),
-            key: it.key,
-            tasks: it.tasks,
-            edges: it.edges,
-        };
+        let rerun = self.hub.rerun(UserId(0), &tasks.into_iter().map(TaskId).collect())?;
+        let event = Event::Rerun { command: CommandId(1), user: UserId(0), rerun };
         Ok(self.apply(event).remove(0))
     }
 }
@@ -199,7 +184,7 @@ fn a_rested_worker_runs_other_programs_and_returns_by_a_trial() {
     bench.pass(MINUTE);
     bench.answer(1, 6, "repaired");
     assert_eq!(bench.rested(), [""; 0]);
-    assert_eq!(worker_details(&bench.hub, Identity(1)).failures, 6);
+    assert_eq!(bench.hub.worker_details(Identity(1)).failures, 6);
 }
 
 #[test]
@@ -220,7 +205,7 @@ fn tasks_that_fail_everywhere_end_soon_and_rest_nobody() {
 
 #[test]
 fn a_failed_start_finds_the_one_sound_worker_of_many() {
-    let mut bench = Bench::farm(&deployed(), 70);
+    let mut bench = Bench::farm(&without_draws(deployed()), 70);
     bench.array(1, 0);
     assert_eq!(bench.drain(|worker| (worker < 70).then(no_start)).len(), 70);
     assert!(bench.is_valid(0));
@@ -269,7 +254,7 @@ fn a_rerun_keeps_dependencies_avoids_the_failed_worker_and_happens_once() {
     assert_eq!(bench.drain(|_| None).len(), 2);
     assert_eq!(bench.run_again([2]), Err(RerunError::NotFailed(TaskId(2))));
     assert_eq!(
-        rerun(&bench.hub, UserId(1), &[TaskId(0)].into_iter().collect()).err(),
+        bench.hub.rerun(UserId(1), &[TaskId(0)].into_iter().collect()).err(),
         Some(RerunError::NoTask(TaskId(0)))
     );
 }
@@ -284,11 +269,11 @@ fn validated_tasks_lose_their_input_from_the_upgrade_on() {
     bench.answer(1, 0, "done");
     assert_eq!(call(&bench, 0), program(0, 0).call);
     bench.apply(latest.event());
-    let kept = ProgramCall::of(&call(&bench, 0)).unwrap();
+    let kept = call(&bench, 0).program().unwrap().clone();
     assert!(kept.input.is_empty() && kept.values["index"] == "0");
     let right = Comparator::Exact.read(&crate::call::stand_in(&[1; 1_000]));
     bench.outcome(bench.copy(1, 1).unwrap(), CopyOutcome::Answered(right));
-    assert!(call(&bench, 1).argument.is_empty() && bench.hub.has_stand_in_answer(TaskId(1)));
+    assert!(call(&bench, 1).argument().is_empty() && bench.hub.has_stand_in_answer(TaskId(1)));
 }
 
 #[test]
@@ -301,7 +286,7 @@ fn nothing_piles_up_behind_a_task_that_waits() {
         bench.answer(1, task, "done");
     }
     assert_eq!(bench.wait(0), "a worker with 8 cores: the largest suitable one has 1");
-    assert!(bench.hub.state().encode().unwrap().len() < 2_000);
+    assert!(properties::pages(&bench.hub).concat().len() < 3_000);
 }
 
 #[test]
@@ -362,13 +347,13 @@ fn a_task_runs_again_after_its_rerun_was_cancelled() {
     let reply = bench.run_again([0]);
     assert_eq!(bench.run_again([0]), reply);
     assert_eq!(bench.hub.submitted(), 4);
-    assert_eq!(task_details(&bench.hub, TaskId(0)).unwrap().rerun, Some(TaskId(3)));
+    assert_eq!(bench.hub.task_details(TaskId(0)).unwrap().rerun, Some(TaskId(3)));
     assert_eq!(bench.hub.task(TaskId(3)).unwrap().spec, &program(0, 0));
 }
 
 #[test]
 fn tasks_that_succeed_after_a_repair_of_their_input_rest_nobody() {
-    let mut bench = Bench::farm(&deployed(), 2);
+    let mut bench = Bench::farm(&without_draws(deployed()), 2);
     bench.array(3, 1);
     bench.drain(|_| Some(exit_code()));
     for task in 0..3 {
@@ -394,7 +379,7 @@ fn a_task_that_crashes_its_workers_does_not_wait_for_a_removed_one() {
 
 #[test]
 fn the_late_run_of_a_program_is_not_judged_and_makes_its_task_a_retried_one() {
-    let mut bench = Bench::of_version(9, 2);
+    let mut bench = Bench::farm(&Parameters::default(), 2);
     bench.array(1, 0);
     let first = *bench.jobs.keys().next().unwrap();
     bench.cut_off(1);
@@ -407,18 +392,18 @@ fn the_late_run_of_a_program_is_not_judged_and_makes_its_task_a_retried_one() {
     }
     assert!(matches!(bench.stage(0), TaskStage::Validated(_)));
     assert_eq!([1, 2].map(|worker| bench.hub.book().standing(Identity(worker)).invalid), [0, 0]);
-    let record = crate::hub::state::export::task_record(&bench.hub, TaskId(0)).unwrap();
+    let record = bench.hub.task_record(TaskId(0)).unwrap();
     assert_eq!((record.is_retried, record.is_replicated), (true, false));
 }
 
 #[test]
 fn the_reason_of_a_failure_tells_restarts_from_crashes() {
     let reason = |shutdowns: u32, crashes: u32| {
-        let mut bench = Bench::of_version(9, 1);
+        let mut bench = Bench::farm(&Parameters::default(), 1);
         bench.array(1, 0);
         for nth in 0..shutdowns + crashes {
             if nth < shutdowns {
-                bench.apply(Event::shutdown(Identity(1), 0));
+                bench.apply(Event::Shutdown { worker: Identity(1), begun: 0 });
             }
             bench.boot(1);
             (0..5).for_each(|_| bench.pass(SECOND));

@@ -4,7 +4,7 @@ use super::*;
 
 fn push(node: NodePolicy) -> Bench {
     let parameters = Parameters { binding: Binding::Push, node, ..Parameters::default() };
-    Bench::new(&parameters, Validation::None)
+    Bench::new(&without_draws(parameters), Validation::None)
 }
 
 #[test]
@@ -14,6 +14,8 @@ fn a_pushed_task_stays_with_its_worker_though_another_is_free() {
     // By load: in turns.
     bench.submit((0..6).map(spec).collect(), vec![]);
     assert_eq!(bench.running(), [(1, 0), (2, 1)]);
+    let waiting: Vec<_> = bench.ahead.values().map(|job| (job.worker.0, job.task.0)).collect();
+    assert_eq!(waiting, [(1, 2), (1, 4), (2, 3), (2, 5)]);
     for task in [1, 3, 5] {
         bench.answer(2, task, "a");
     }

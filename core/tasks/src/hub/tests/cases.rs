@@ -79,7 +79,7 @@ fn tags_and_trust_say_who_may_have_a_task() {
     bench.join(1, 1);
     assert_eq!(bench.running(), [(1, 2)]);
     let capacity = Capacity { tags: vec!["gpu".into(), "ssd".into()], ..capacity(1) };
-    bench.apply(Event::WorkerJoined { worker: Identity(2), capacity });
+    bench.apply(Event::Registered { worker: Identity(2), capacity });
     assert_eq!(bench.running(), [(1, 2), (2, 0)]);
     bench.answer(1, 2, "c");
     assert_eq!(bench.stage(1), TaskStage::Queued);
@@ -178,7 +178,7 @@ fn a_copy_takes_up_room_until_it_is_known_to_have_stopped() {
 #[test]
 fn silence_ends_all_leases_of_a_worker() {
     let mut bench = plain();
-    bench.join(1, 1);
+    bench.join_with_logged_heartbeats(1, 1);
     bench.submit(vec![spec(0)], vec![]);
     for _ in 0..2 {
         bench.pass(SECOND * 20);
@@ -414,7 +414,8 @@ fn each_node_policy_lays_tasks_out_in_its_way() {
         // By work per core: 1/4 thrice and 1/8, then another 1/8, then all are equal and take turns.
         (NodePolicy::Locality, [2, 2, 2, 2]),
     ] {
-        let mut bench = Bench::new(&Parameters { node, ..Parameters::default() }, Validation::None);
+        let mut bench =
+            Bench::new(&without_draws(Parameters { node, ..Parameters::default() }), Validation::None);
         for (worker, cores) in [(1, 4), (2, 4), (3, 4), (4, 8)] {
             bench.join(worker, cores);
         }

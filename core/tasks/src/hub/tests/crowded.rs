@@ -9,7 +9,7 @@ const PLANNERS: [DagPolicy; 3] = [DagPolicy::Heft, DagPolicy::Cpop, DagPolicy::P
 const LONG: Duration = Duration::from_secs(10_000);
 
 fn cluster(dag: DagPolicy, cores: &[u32]) -> Bench {
-    let mut bench = Bench::new(&Parameters { dag, ..Parameters::default() }, Validation::None);
+    let mut bench = Bench::new(&without_draws(Parameters { dag, ..Parameters::default() }), Validation::None);
     for (worker, cores) in (1..).zip(cores) {
         bench.apply(Event::Registered { worker: Identity(worker), capacity: capacity(*cores) });
     }
@@ -129,7 +129,7 @@ proptest! {
             };
             bench.submit(tasks.iter().enumerate().map(spec).collect(), (1..).zip(&tasks[1..]).map(edge).collect());
             for worker in 1..=3 {
-                for turn in bench.hub.state().supplement.turns.on_worker(Identity(worker)) {
+                for turn in bench.hub.state().timing.turns.on_worker(Identity(worker)) {
                     planned.entry(turn.task).or_insert((worker, turn.start + turn.length));
                 }
             }

@@ -1,13 +1,16 @@
-//! Workers that fall silent.
+//! Workers that fall silent: the leader's [`Watch`] detects them at the same times as a hub of the first release did from its log.
 
 use super::*;
 
 /// Beats `times` times at the given distance; returns after how long a silence it counts as gone.
 fn missed_after(parameters: &Parameters, gap: Duration, times: u32) -> Duration {
     let mut bench = Bench::new(parameters, Validation::None);
-    bench.join(1, 1);
+    bench.join_with_logged_heartbeats(1, 1);
+    let (mut watch, rules) = (Watch::default(), Arc::clone(bench.hub.rules()));
+    watch.begin(Identity(1), bench.at, &rules);
     for _ in 0..times {
         bench.pass(gap);
+        watch.hear(Identity(1), bench.at, true, &rules);
         assert_eq!(bench.apply(Event::Heartbeat { worker: Identity(1), running: Vec::new() }), []);
     }
     let last = bench.at;
@@ -15,6 +18,9 @@ fn missed_after(parameters: &Parameters, gap: Duration, times: u32) -> Duration 
         let at = bench.hub.wake_at().expect("it listens");
         bench.at = at;
         bench.apply(Event::Tick);
+    }
+    while let Some(at) = watch.next() {
+        assert_eq!(watch.take_silent(at, &rules).is_empty(), at != bench.at);
     }
     bench.at.since(last)
 }
@@ -36,7 +42,7 @@ fn a_steady_worker_is_missed_by_its_own_rhythm() {
 fn a_worker_that_beats_unevenly_is_given_more_time() {
     let parameters = Parameters { health: Health::PhiAccrual, ..Parameters::default() };
     let mut bench = Bench::new(&parameters, Validation::None);
-    bench.join(1, 1);
+    bench.join_with_logged_heartbeats(1, 1);
     for gap in [1_000, 2_000, 3_000].repeat(6) {
         bench.pass(Duration::from_millis(gap));
         assert_eq!(bench.apply(Event::Heartbeat { worker: Identity(1), running: Vec::new() }), []);

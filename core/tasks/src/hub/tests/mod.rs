@@ -33,6 +33,11 @@ fn rules(hub: &Parameters, validation: Validation) -> Arc<Rules> {
     Arc::new(Rules::new(hub, &trust, Comparator::Exact))
 }
 
+/// For tests that name the worker of a task: by default, the hub draws among equally good ones.
+fn without_draws(parameters: Parameters) -> Parameters {
+    Parameters { ties: Some(Ties::Lowest), ..parameters }
+}
+
 fn spec(name: usize) -> Spec {
     Spec {
         name: format!("t{name}"),
@@ -74,6 +79,8 @@ struct Bench {
     log: Vec<(Time, Entry)>,
     outputs: Vec<Output>,
     jobs: OrderedMap<CopyId, Job>,
+    /// The copies that were sent ahead, and wait at their workers.
+    ahead: OrderedMap<CopyId, Job>,
     stages: OrderedMap<TaskId, TaskStage>,
     /// What the hub wants to have computed, of which task.
     reference_run: Option<(CopyId, TaskId)>,
@@ -91,6 +98,7 @@ impl Bench {
             log: Vec::new(),
             outputs: Vec::new(),
             jobs: OrderedMap::new(),
+            ahead: OrderedMap::new(),
             stages: OrderedMap::new(),
             reference_run: None,
         }
@@ -148,12 +156,27 @@ impl Bench {
 
     fn apply_unseen(&mut self, event: Event) -> Vec<Output> {
         let draw = (self.log.len() as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+        let answered = if let Event::Result { copy, .. } = event { Some(copy) } else { None };
         let entry = Entry { draw, event };
         let outputs = self.hub.apply(self.at, &entry);
         self.log.push((self.at, entry));
         for output in &outputs {
             match output {
+                &Output::Assign { worker, task, copy, lease: NO_LEASE, .. } => {
+                    assert_eq!(self.ahead.insert(copy, Job { worker, task, lease: NO_LEASE }), None);
+                }
+                Output::Revoke { copy, .. } => _ = self.ahead.remove(copy),
+                Output::Lost { worker } => self.ahead.retain(|_, job| job.worker != *worker),
                 Output::Assign { worker, task, copy, lease, .. } => {
+                    let waiting = self.ahead.remove(copy);
+                    assert!(
+                        waiting.is_none_or(|it| (it.worker, it.task) == (*worker, *task)),
+                        "{copy:?} has changed"
+                    );
+                    // The hub starts a copy whose result has come early, and ends it at once.
+                    if answered == Some(*copy) {
+                        continue;
+                    }
                     let job = Job { worker: *worker, task: *task, lease: *lease };
                     assert_eq!(self.jobs.insert(*copy, job), None);
                 }
@@ -172,6 +195,10 @@ impl Bench {
                 _ => {}
             }
         }
+        assert!(
+            self.ahead.keys().all(|copy| self.hub.is_sent_ahead(*copy)),
+            "a waiting copy was dropped without a word"
+        );
         self.outputs.extend(outputs.iter().cloned());
         outputs
     }
@@ -185,6 +212,11 @@ impl Bench {
     }
 
     fn join(&mut self, worker: u64, cores: u32) -> Vec<Output> {
+        self.apply(Event::Registered { worker: Identity(worker), capacity: capacity(cores) })
+    }
+
+    /// Registers a worker as the logs of the first release did, which also hold its heartbeats. The hub then detects its silence.
+    fn join_with_logged_heartbeats(&mut self, worker: u64, cores: u32) -> Vec<Output> {
         self.apply(Event::WorkerJoined { worker: Identity(worker), capacity: capacity(cores) })
     }
 

@@ -37,7 +37,14 @@ fn starts(queue: QueuePolicy, workers: &[u32], jobs: &[Case]) -> Vec<u64> {
                 let profile =
                     Profile { estimate: Some(SECOND * *estimate), spans: true, ..Profile::default() };
                 let (command, user, profiles) = (CommandId(1), UserId(0), vec![profile]);
-                bench.apply(Event::SubmitProfiled { command, user, tasks, edges: vec![], profiles });
+                bench.apply(Event::SubmitProfiled {
+                    command,
+                    user,
+                    tasks,
+                    edges: vec![],
+                    profiles,
+                    inputs: None,
+                });
             }
         }
         let now = bench.at.since(Time::ZERO).as_nanos() / SECOND.as_nanos();
@@ -196,7 +203,7 @@ fn a_job_on_several_workers_ends_with_any_of_them() {
     let tasks = vec![Spec { needs: Needs { cores: 4, ..spec(0).needs }, ..spec(0) }];
     let profiles = vec![Profile { spans: true, ..Profile::default() }];
     let (command, user) = (CommandId(1), UserId(0));
-    bench.apply(Event::SubmitProfiled { command, user, tasks, edges: vec![], profiles });
+    bench.apply(Event::SubmitProfiled { command, user, tasks, edges: vec![], profiles, inputs: None });
     let (copy, lead) = bench.jobs.first_key_value().map(|(copy, job)| (*copy, job.worker)).unwrap();
     let [(other, 2)] = *bench.hub.further_cores(copy) else { panic!("{:?}", bench.hub.further_cores(copy)) };
     // One is left for what needs little.
@@ -228,7 +235,7 @@ fn a_log_of_earlier_decisions_is_applied_as_it_was() {
     let rules = rules(&Parameters::default(), Validation::None);
     let mut bench = Bench::with(rules.clone());
     bench.hub = Hub::new(Arc::new(rules.of_early_logs()));
-    bench.apply_unseen(Event::WorkerJoined { worker: Identity(1), capacity: capacity(4) });
+    bench.apply_unseen(Event::Registered { worker: Identity(1), capacity: capacity(4) });
     let wide = |name| Spec { needs: Needs { cores: 3, ..spec(0).needs }, ..spec(name) };
     let (command, user, edges) = (CommandId(1), UserId(0), Vec::new());
     bench.apply_unseen(Event::Submit { command, user, tasks: vec![wide(0), wide(1), spec(2)], edges });

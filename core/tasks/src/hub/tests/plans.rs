@@ -5,6 +5,7 @@ use std::collections::BinaryHeap;
 
 use proptest::prelude::*;
 
+use super::earlier::PLANNED_TASKS_MAX;
 use super::*;
 use crate::dag::{self, Costs, Execution, Instance, Link, Network, Policy, Schedule, Speed, TaskGraph};
 
@@ -27,7 +28,7 @@ fn data(from: u32, to: u32, millis: u64) -> Edge {
 impl Bench {
     fn join_with_speed(&mut self, worker: u64, speed: u64) {
         let capacity = Capacity { speed: Fixed(Fixed::ONE.0 * speed), rate: LINK, ..capacity(1) };
-        self.apply(Event::WorkerJoined { worker: Identity(worker), capacity });
+        self.apply(Event::Registered { worker: Identity(worker), capacity });
     }
 
     /// Workers of one core work for as long as is expected, once all data has come to them; data leaves when

@@ -97,7 +97,7 @@ impl Bench {
                     in_workflow: true,
                 };
                 let profiles = (0..tasks.len()).map(profile).collect();
-                Event::SubmitProfiled { command, user, tasks, edges, profiles }
+                Event::SubmitProfiled { command, user, tasks, edges, profiles, inputs: None }
             }
             (4..7, _) => {
                 let mut capacity = capacity(1 + u32::from(b % 5));
@@ -105,7 +105,11 @@ impl Bench {
                     capacity.tags.push("gpu".into());
                 }
                 self.jobs.retain(|_, job| job.worker != worker(a));
-                Event::WorkerJoined { worker: worker(a), capacity }
+                if kind == 4 {
+                    // As in the logs of the first release.
+                    return Event::WorkerJoined { worker: worker(a), capacity };
+                }
+                Event::Registered { worker: worker(a), capacity }
             }
             (7, _) => {
                 self.jobs.retain(|_, job| job.worker != worker(a) || b % 2 == 0);
@@ -132,6 +136,10 @@ impl Bench {
                     outcome: if c % 3 == 0 { CopyOutcome::Failed } else { answered("right") },
                 }
             }
+            // The order at a worker may differ from the hub's.
+            (19, _) if let Some((&copy, job)) = self.ahead.iter().nth(usize::from(a % 3)) => {
+                Event::Result { worker: job.worker, copy, outcome: answered("right") }
+            }
             (11..13, _) | (_, None) => {
                 self.at += SECOND * u64::from(a % 40);
                 Event::Tick
@@ -154,7 +162,7 @@ impl Bench {
         for worker in 0..16 {
             self.jobs.retain(|_, job| job.worker != Identity(worker));
             let capacity = Capacity { tags: vec!["gpu".into()], ..capacity(4) };
-            self.apply(Event::WorkerJoined { worker: Identity(worker), capacity });
+            self.apply(Event::Registered { worker: Identity(worker), capacity });
         }
         for _ in 0..20_000 {
             if self.hub.open() == 0 {
@@ -185,7 +193,7 @@ fn given_once(outputs: &[Output]) -> Result<(), TestCaseError> {
             Output::Notice { task, stage } if stage.is_final() => {
                 prop_assert!(ended.insert(*task), "{task:?} ended twice");
             }
-            Output::Assign { task, worker, .. } if !ended.contains(task) => {
+            Output::Assign { task, worker, lease, .. } if *lease != NO_LEASE && !ended.contains(task) => {
                 prop_assert!(had.insert((*task, *worker)), "{worker:?} got {task:?} twice");
             }
             _ => {}
@@ -249,7 +257,7 @@ fn a_task_whose_plan_expires_may_go_to_its_planned_worker() {
     assert_eq!([3, 4].map(overlooked), [Some((TaskId(6), Identity(4))), None]);
 }
 
-fn pages(hub: &Hub) -> Vec<bytes::Bytes> {
+pub(super) fn pages(hub: &Hub) -> Vec<bytes::Bytes> {
     let page = |place: &[u8]| hub.page(place, || hub.rest(&()));
     let all = std::iter::successors(Some(page(&[])), |last| last.next.as_deref().map(page));
     all.map(|page| page.bytes).collect()
@@ -308,10 +316,7 @@ proptest! {
             copies.push(paged(&bench.hub));
             let switch = switches.iter().find(|(at, _)| at.index(deeds.len()) == nth);
             let event = switch.map_or_else(|| bench.event(*deed), |(_, decisions)| logged(*decisions));
-            // A copy that was sent ahead is assigned twice.
-            let known = std::mem::take(&mut bench.jobs);
             let outputs = bench.apply_unseen(event);
-            bench.jobs.extend(known);
             let (at, entry) = bench.log.last().expect("it was just applied");
             for (cut, copy) in copies.iter_mut().enumerate() {
                 prop_assert_eq!(&copy.apply(*at, entry), &outputs, "the copy from before deed {}", cut);
@@ -332,18 +337,15 @@ proptest! {
             let event = bench.event(deed);
             bench.apply_unseen(event);
         }
-        let rules = rules(&parameters, validation);
-        let mut other = Hub::new(Arc::clone(&rules));
+        let mut other = Hub::new(rules(&parameters, validation));
         let (cut, mut outputs) = (cut.index(bench.log.len()), Vec::new());
         for (nth, (at, entry)) in bench.log.iter().enumerate() {
             if nth == cut {
-                let stored = other.state().encode().expect("it encodes");
-                let state = State::decode(&stored).expect("it decodes");
-                prop_assert_eq!(&state, other.state());
-                other = paged(&Hub::resume(Arc::clone(&rules), state));
-                prop_assert_eq!(other.state(), &State::decode(&stored).expect("it decodes"));
+                let loaded = paged(&other);
+                prop_assert_eq!(loaded.state(), other.state());
+                other = loaded;
             }
-            let logged = postcard::to_allocvec(entry).expect("it encodes");
+            let logged = postcard::to_vec(entry).expect("it encodes");
             outputs.extend(other.apply(*at, &postcard::from_bytes(&logged).expect("it decodes")));
         }
         prop_assert_eq!(other.state(), bench.hub.state());
@@ -360,7 +362,7 @@ proptest! {
                 continue;
             }
             let event = bench.event(deed);
-            if let Event::WorkerJoined { worker, capacity } = &event {
+            if let Event::WorkerJoined { worker, capacity } | Event::Registered { worker, capacity } = &event {
                 capacities.insert(*worker, capacity.clone());
             }
             bench.apply(event);

@@ -12,7 +12,7 @@ fn run(workers: u64, tasks: usize, parameters: &Parameters) -> (Hub, Duration) {
     let mut bench = Bench::new(parameters, Validation::None);
     for worker in 0..workers {
         let capacity = capacity(1 + worker as u32 % 4);
-        bench.apply_unseen(Event::WorkerJoined { worker: Identity(worker), capacity });
+        bench.apply_unseen(Event::Registered { worker: Identity(worker), capacity });
     }
     let task = |at: usize| {
         let needs = Needs { cores: 1 + at as u32 % 2, ram: Bytes(1 << (20 + at % 3)), tags: Vec::new() };

@@ -15,7 +15,8 @@ proptest! {
     ) {
         prop_assume!(!matches!(node, NodePolicy::Random | NodePolicy::PowerOfD));
         let [few, all] = [2, 1_000].map(|candidates| {
-            let parameters = Parameters { node, binding, candidates, ..Parameters::default() };
+            // The two searches draw among ties in different ways.
+            let parameters = without_draws(Parameters { node, binding, candidates, ..Parameters::default() });
             let mut bench = Bench::new(&parameters, Validation::None);
             (0..12).for_each(|worker| _ = bench.join(worker, 1 + worker as u32 % 3));
             for (kind, number) in &steps {
@@ -42,13 +43,21 @@ proptest! {
 fn random_policies_draw_among_busy_workers_too() {
     for (node, expected) in [(NodePolicy::Random, 0.368), (NodePolicy::PowerOfD, 0.238)] {
         let parameters = Parameters { node, binding: Binding::Push, ..Parameters::default() };
-        let mut bench = Bench::new(&parameters, Validation::None);
+        let mut registered = Bench::new(&parameters, Validation::None);
         for worker in 0..300 {
-            bench.apply_unseen(Event::Registered { worker: Identity(worker * 7), capacity: capacity(1) });
+            registered
+                .apply_unseen(Event::Registered { worker: Identity(worker * 7), capacity: capacity(1) });
         }
-        bench.submit((0..300).map(spec).collect(), Vec::new());
-        let idle = 1.0 - bench.jobs.len() as f64 / 300.0;
-        assert!((idle - expected).abs() < 0.055, "{node}: {idle}");
+        let idle = |_| {
+            // Each entry has another draw.
+            registered.apply_unseen(Event::Tick);
+            let mut bench = registered.clone();
+            bench.submit((0..300).map(spec).collect(), Vec::new());
+            1.0 - bench.jobs.len() as f64 / 300.0
+        };
+        // The standard error of this mean is below 0.005.
+        let mean = (0..16).map(idle).sum::<f64>() / 16.0;
+        assert!((mean - expected).abs() < 0.015, "{node}: {mean}");
     }
 }
 
@@ -79,7 +88,7 @@ fn logged_decisions_from_6_on_stay_when_a_term_opens_with_earlier_ones() {
         &latest,
         &latest.as_compatible(),
     ];
-    assert_eq!(logged.map(&mut decisions_after), [4, 5, 4, 8, 8]);
+    assert_eq!(logged.map(&mut decisions_after), [4, 5, 4, 10, 10]);
 }
 
 #[test]

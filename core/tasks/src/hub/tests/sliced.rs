@@ -13,7 +13,7 @@ impl Twins {
     fn new(parameters: &Parameters) -> Self {
         let mut bench = Bench::new(parameters, Validation::None);
         for worker in (1..4).map(Identity) {
-            bench.apply(Event::WorkerJoined { worker, capacity: capacity(8) });
+            bench.apply(Event::Registered { worker, capacity: capacity(8) });
         }
         Self { whole: bench.hub.clone(), sliced: bench.hub, copies: Vec::new() }
     }

@@ -33,8 +33,8 @@ proptest! {
         let from = TaskId(from);
         let tasks = paged.range(from..).map(|(id, task)| (id, task.load().into_owned()));
         prop_assert!(tasks.eq(map.range(from..).map(|(id, task)| (*id, task.clone()))));
-        let bytes = postcard::to_allocvec(&paged).expect("it encodes");
-        prop_assert_eq!(&bytes, &postcard::to_allocvec(&map).expect("it encodes"));
+        let bytes = postcard::to_vec(&paged).expect("it encodes");
+        prop_assert_eq!(&bytes, &postcard::to_vec(&map).expect("it encodes"));
         // No page is left over where there were more.
         prop_assert_eq!(postcard::from_bytes::<Tasks>(&bytes).expect("it decodes"), paged);
     }

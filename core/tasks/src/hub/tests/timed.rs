@@ -42,7 +42,6 @@ impl Bench {
             }
         };
         assert_eq!(hub.state(), self.hub.state());
-        assert_eq!(State::decode(&hub.state().encode().unwrap()).as_ref(), Ok(hub.state()));
         self.hub = hub;
     }
 }

@@ -1,8 +1,10 @@
 //! The values in the cells of a table of jobs: points in time, durations, cores and sizes.
 
-use seedbed_contract::__private::{UNKNOWN, compound_seconds, has_any, size_unit};
 use seedbed_contract::Duration;
 use seedbed_contract::settings::{Bytes, DURATION_MAX};
+use seedbed_contract::table::number::compound_seconds;
+use seedbed_contract::table::numeric_dates::UNKNOWN;
+use seedbed_contract::table::unit::{has_any, size_unit};
 use seedbed_contract::table::{Cell, Table, Unit, cell};
 
 use super::layout::{Clock, Measure, Moments};

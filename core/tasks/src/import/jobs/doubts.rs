@@ -1,8 +1,8 @@
 //! What may be wrong about the way in which a table of jobs was read. Each doubt names the key that settles it.
 
-use seedbed_contract::__private::bare_numbers;
 use seedbed_contract::Duration;
 use seedbed_contract::settings::Bytes;
+use seedbed_contract::table::numeric_dates::bare_numbers;
 use seedbed_contract::table::{Body, Cell, Table, Unit};
 
 use super::cells::Row;

@@ -1,9 +1,9 @@
 //! `command.columns`: where a table of jobs has each quantity, and in which unit.
 
-use seedbed_contract::__private::size_unit;
 use seedbed_contract::settings::{
     Bytes, Field, Fields, Keys, Node, Problem, Problems, Setting, Shape, Value,
 };
+use seedbed_contract::table::unit::size_unit;
 use seedbed_contract::table::{ColumnName, Decimal, Unit};
 use seedbed_contract::{choice, settings};
 
@@ -140,7 +140,6 @@ impl<U: Setting> Setting for Column<U> {
     fn shape() -> Shape {
         let field = |name: &str, about: &str, shape, required| Field {
             name: name.into(),
-            aliases: Vec::new(),
             about: about.into(),
             shape,
             required,

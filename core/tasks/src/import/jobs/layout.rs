@@ -1,9 +1,10 @@
 //! Finds the column and the unit of each quantity in a table of jobs.
 
-use seedbed_contract::__private::{
-    EPOCH, MomentColumns, Notes, bare_numbers, has_extra_bars, is_moment, spell_dates, unit_below_title,
-};
 use seedbed_contract::settings::Bytes;
+use seedbed_contract::table::columns::{EPOCH, has_extra_bars, unit_below_title};
+use seedbed_contract::table::date::is_moment;
+use seedbed_contract::table::notes::Notes;
+use seedbed_contract::table::numeric_dates::{MomentColumns, bare_numbers, spell_dates};
 use seedbed_contract::table::{Body, Cell, ColumnName, Dates, Table, TableError, Unit, excerpt, unclear};
 
 use super::cells::Row;

@@ -12,12 +12,14 @@ mod sacct;
 mod tests;
 mod titles;
 
-use seedbed_contract::__private::{Notes, body_with_few_titles, has_extra_bars, read_rows};
 use seedbed_contract::Duration;
 use seedbed_contract::distribution::Reading;
 use seedbed_contract::import::swf_reading;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::Bytes;
+use seedbed_contract::table::columns::{body_with_few_titles, has_extra_bars};
+use seedbed_contract::table::margins::read_rows;
+use seedbed_contract::table::notes::Notes;
 use seedbed_contract::table::{Body, Columns, Table, TableError};
 use seedbed_sort::ColdSort;
 

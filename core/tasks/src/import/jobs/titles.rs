@@ -3,8 +3,8 @@
 //! Titles are compared in lower case, without signs between their words, and without their unit. In each list, an earlier name
 //! wins over a later one.
 
-use seedbed_contract::__private::size_unit;
 use seedbed_contract::settings::Bytes;
+use seedbed_contract::table::unit::size_unit;
 use seedbed_contract::table::{Unit, words};
 
 use super::keys::CoreShare;

@@ -118,7 +118,7 @@ proptest! {
             }
             book.standings().for_each(|(_, standing)| assert_in_range(&policy, standing));
         }
-        let bytes = postcard::to_allocvec(&(&book, &votes)).expect("it encodes");
+        let bytes = postcard::to_vec(&(&book, &votes)).expect("it encodes");
         prop_assert_eq!(postcard::from_bytes(&bytes), Ok((book, votes)));
     }
 

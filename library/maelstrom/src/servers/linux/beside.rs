@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use seedbed_contract::distribution::Files;
-use seedbed_runner::run::programs::{locate, locate_folder};
+use seedbed_runner::registry::programs::{locate, locate_folder};
 use seedbed_tracer::HOME;
 
 /// Maximum number of files and folders that `copy` gives a node.

@@ -5,8 +5,8 @@ use std::ffi::OsString;
 use seedbed_contract::{CommandId, NodeId};
 use seedbed_library::library::{Command, Data, Io, Reply};
 use seedbed_library::opaque::{Notice, Request};
-use seedbed_runner::run::maelstrom::RequestId;
-use seedbed_runner::run::servers::NodeSpec;
+use seedbed_runner::registry::servers::NodeSpec;
+use seedbed_runner::workload::maelstrom::RequestId;
 use serde_json::{Value, json};
 
 use crate::node::{INIT_CLIENT, read_reply};

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 use seedbed_contract::ready::fingerprint;
 use seedbed_contract::settings::{Problem, Spanned};
 use seedbed_contract::{Duration, Time};
-use seedbed_library::sim::clock::WALL_START;
+use seedbed_sim::clock::WALL_START;
 
 /// How long a machine has been up when the run begins. Machines differ in that, so their monotonic clocks cannot be compared.
 const FIRST_UPTIME: Range<Duration> = Duration::from_secs(10_000)..Duration::from_secs(1_000_000);

@@ -8,10 +8,9 @@ use seedbed_contract::distribution::Files;
 use seedbed_contract::ready::ONE_LEADER_PER_TERM;
 use seedbed_contract::settings::{self, Node, Problem, Problems};
 use seedbed_contract::{Check, NodeId};
-use seedbed_runner::run::programs::locate_folder;
-use seedbed_runner::run::servers::{NodeSpec, nodes_of};
+use seedbed_runner::registry::programs::locate_folder;
+use seedbed_runner::registry::servers::{NodeSpec, nodes_of};
 use seedbed_runner::scenario::{Scenario, Workloads};
-use seedbed_tracer::__private::make_loopback_private;
 use seedbed_tracer::Host;
 
 use super::http::{Directory, SERVED};
@@ -187,7 +186,7 @@ fn host(spec: &NodeSpec, params: &Params, address: Ipv4Addr) -> Result<Host, Pro
         false => Host::new(spec.name.clone(), alias.into_iter().collect(), address),
     };
     if params.private_loopback {
-        make_loopback_private(&mut host);
+        host.make_loopback_private();
     }
     Ok(host)
 }

@@ -1,14 +1,14 @@
 //! What to tell a user whose programs and scenario disagree on whether the nodes are one computer.
 
 use seedbed_contract::NodeId;
-use seedbed_tracer::__private::{Detour, detours};
 use seedbed_tracer::Network;
+use seedbed_tracer::net::Detour;
 
 use super::cluster::Cluster;
 
 /// The sentences that follow the failure of this node's program.
 pub(super) fn hints(network: &Network, cluster: &Cluster, node: NodeId) -> Vec<String> {
-    detours(network, node.0).into_iter().map(|detour| format!("It {}", describe(detour, cluster))).collect()
+    network.detours(node.0).into_iter().map(|detour| format!("It {}", describe(detour, cluster))).collect()
 }
 
 /// The warnings at the end of a run. Only then is it certain that a node has no server of its own for a port.
@@ -17,7 +17,7 @@ pub(super) fn hints(network: &Network, cluster: &Cluster, node: NodeId) -> Vec<S
 pub(super) fn warnings(network: &Network, cluster: &Cluster) -> Vec<String> {
     let of_node = |node: NodeId| {
         let mistakes =
-            detours(network, node.0).into_iter().filter(|it| matches!(it, Detour::OwnAddress { .. }));
+            network.detours(node.0).into_iter().filter(|it| matches!(it, Detour::OwnAddress { .. }));
         mistakes
             .map(move |detour| format!("{} {}", cluster.server(node).subject(), describe(detour, cluster)))
     };

@@ -4,10 +4,11 @@
 //! that leads itself or has printed a later term. Of several leaders that reach a majority, the one with the latest term is
 //! effective, or else the one that has won last.
 
-use seedbed_contract::__private::{Leader, Leadership, Terms, by_roles, has_degraded_link, is_linked};
+use seedbed_contract::leadership::terms::Terms;
+use seedbed_contract::leadership::{Leader, Leadership, by_roles, has_degraded_link, is_linked};
 use seedbed_contract::{Findings, Metric, NodeId, Observation, RunEvent, Time, View};
 use seedbed_library::opaque::Opaque;
-use seedbed_runner::__private::warn_of_results;
+use seedbed_runner::common::remarks::warn_of_results;
 
 use super::cluster::{Cluster, LEADER};
 use super::meters::{ProgramEvent, nodes_under_test};

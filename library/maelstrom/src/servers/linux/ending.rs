@@ -5,9 +5,9 @@ mod refusals;
 use std::process::ExitStatus;
 
 use seedbed_contract::{Duration, Time};
-use seedbed_runner::__private::leave_last_output;
-use seedbed_runner::run::RunGuarantee;
-use seedbed_runner::run::panics::Panic;
+use seedbed_runner::common::panics::Panic;
+use seedbed_runner::common::run_context::leave_last_output;
+use seedbed_runner::common::run_failure::RunGuarantee;
 use seedbed_tracer::{Failure, Refusal};
 
 use self::refusals::{is_probe, lasting_part};

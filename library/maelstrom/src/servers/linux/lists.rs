@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedbed_contract::settings::{Problem, Spanned};
-use seedbed_runner::run::servers::NodeSpec;
+use seedbed_runner::registry::servers::NodeSpec;
 
 use super::placeholders::{self, Placeholders};
 use crate::servers::params::{List, Params};

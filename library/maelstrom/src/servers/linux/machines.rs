@@ -122,7 +122,7 @@ impl Host {
             self.clocks.steady += wall.0.saturating_sub(self.clocks.wall);
         } else {
             self.clocks = Clocks { steady: clocks::uptime(seed, is_first), wall: wall.0 };
-            seedbed_tracer::__private::boot(&mut self.machine, self.clocks, seed)?;
+            self.machine.boot(self.clocks, seed)?;
         }
         self.wakes_at = None;
         Ok(is_first)

@@ -28,14 +28,14 @@ mod words;
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::election_metrics;
 use seedbed_contract::distribution::Files;
+use seedbed_contract::leadership::election_metrics;
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::settings::{self, Node, Problems, Setting, Shape, Value};
 use seedbed_contract::{Check, Directions, Metric, NodeId, SystemInput, SystemOutput, Time};
 use seedbed_library::library::Description;
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker, Opaque};
-use seedbed_runner::run::Nature;
+use seedbed_runner::common::description::Nature;
 use seedbed_runner::scenario::Scenario;
 use seedbed_tracer::Packet;
 

@@ -6,9 +6,8 @@ use std::time::{Duration, Instant};
 use seedbed_contract::settings::Probability;
 use seedbed_contract::{ActiveFault, FaultKind, Findings, NodeId, Time, View};
 use seedbed_library::opaque::Opaque;
-use seedbed_runner::__private::warn_of_results;
+use seedbed_runner::common::remarks::warn_of_results;
 use seedbed_runner::scenario::Scenario;
-use seedbed_tracer::__private::user_time;
 use seedbed_tracer::Machine;
 
 use super::cluster::Cluster;
@@ -144,7 +143,7 @@ impl CpuMeter {
     /// Call this before the program handles a packet.
     pub(super) fn note_packet(&mut self, machine: &Machine) {
         if self.start_up.is_none() && machine.is_running() {
-            self.start_up = Some(user_time(machine).min(START_UP_MAX));
+            self.start_up = Some(machine.user_time().min(START_UP_MAX));
         }
     }
 
@@ -154,7 +153,7 @@ impl CpuMeter {
             return Duration::ZERO;
         }
         self.last_look = Some(Instant::now());
-        let computed = user_time(machine).saturating_sub(self.start_up.unwrap_or(START_UP_MAX) + WARM_UP);
+        let computed = machine.user_time().saturating_sub(self.start_up.unwrap_or(START_UP_MAX) + WARM_UP);
         // The sum lacks a child from its end until its parent has waited for it.
         let new = computed.saturating_sub(self.taken);
         self.taken += new;

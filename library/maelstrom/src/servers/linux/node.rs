@@ -8,10 +8,9 @@ use seedbed_contract::ready::fingerprint;
 use seedbed_contract::{CommandId, Duration, NodeId, Time};
 use seedbed_library::library::{Event, Io};
 use seedbed_library::opaque::{Call, Instance, Oracle, Question, Tree};
-use seedbed_runner::__private::BETWEEN_CHANGES;
-use seedbed_runner::run::guests::print_to_log;
-use seedbed_runner::run::{warn, watchdog};
-use seedbed_tracer::__private::take_writes;
+use seedbed_runner::batch::watchdog;
+use seedbed_runner::common::program_event::BETWEEN_CHANGES;
+use seedbed_runner::common::run_context::{print_to_log, warn};
 use seedbed_tracer::{self as tracer, Failure, Output};
 
 use super::client::Client;
@@ -192,10 +191,10 @@ impl Step<'_> {
         if let Err(failure) = self.host.machine.start(self.server.command(), seed, self.server.variation) {
             return self.end(&failure);
         }
-        tracer::__private::log_calls_of_machine(&mut self.host.machine, crate::syscalls::log());
+        self.host.machine.log_calls(crate::syscalls::log());
         // The end of each pause is a step, which would be charged as if it were another request.
         if self.cluster.model.has_step(&self.server.class) {
-            tracer::__private::omit_pauses(&mut self.host.machine);
+            self.host.machine.omit_pauses();
         }
         if self.server.is_script {
             self.host.machine.end_with_first_process();
@@ -258,7 +257,7 @@ impl Step<'_> {
     fn run(&mut self) {
         let failure = self.host.machine.run(self.host.clocks).err();
         self.life.figures.computed += self.life.program.cpu.take(&self.host.machine);
-        self.life.figures.writes.extend(take_writes(&mut self.host.machine).into_iter().map(NodeId));
+        self.life.figures.writes.extend(self.host.machine.take_writes().into_iter().map(NodeId));
         self.host.machine.take_events().into_iter().for_each(|event| self.carry_out(event));
         self.read_output(failure.is_some());
         failure.iter().for_each(|failure| self.end(failure));

@@ -10,11 +10,12 @@ use seedbed_contract::{
 };
 use seedbed_library::library::Reply;
 use seedbed_library::opaque::{Notice, Onlooker, Opaque};
-use seedbed_runner::__private::BETWEEN_CHANGES;
-pub(super) use seedbed_runner::__private::{EXITED, STARTED};
-use seedbed_runner::run::maelstrom::is_definite;
-use seedbed_runner::run::servers::{self, READY_METRIC};
-use seedbed_runner::run::{warn, warn_of_omission};
+use seedbed_runner::common::program_event::BETWEEN_CHANGES;
+pub(super) use seedbed_runner::common::program_event::{EXITED, STARTED};
+use seedbed_runner::common::remarks::warn_of_omission;
+use seedbed_runner::common::run_context::warn;
+use seedbed_runner::registry::servers::{self, READY_METRIC};
+use seedbed_runner::workload::maelstrom::is_definite;
 
 use super::cluster::{Cluster, LEADER};
 use super::elections::CANDIDATE;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use seedbed_contract::settings::{Problem, Span, Spanned};
 use seedbed_contract::{Findings, Metric, MetricKind, Time};
-use seedbed_runner::__private::{no_line_warning, series_name, warn_of_results};
-use seedbed_runner::run::warn_of_omission;
+use seedbed_runner::common::remarks::{warn_of_omission, warn_of_results};
+use seedbed_runner::experiment::server_figures::{no_line_warning, series_name};
 use seedbed_runner::scenario::Several;
 
 use super::cluster::{Cluster, lasting_text};

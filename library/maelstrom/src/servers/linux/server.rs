@@ -8,7 +8,7 @@ use std::process::Command;
 use seedbed_contract::Duration;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{Problem, Spanned};
-use seedbed_runner::run::servers::NodeSpec;
+use seedbed_runner::registry::servers::NodeSpec;
 use seedbed_tracer::{HOME, Layout, OWN_FOLDERS, Variation};
 
 use super::beside::{Beside, Copies};

@@ -3,7 +3,7 @@
 //! It first takes all that belongs together, such as `1,560` or `1m30s`, and then tries to read that. So a part of a number never
 //! passes for the whole.
 
-use seedbed_library::reports::{Dimension, Quantity};
+use seedbed_reports::{Dimension, Quantity};
 
 pub(super) const VALUE: &str = "{value}";
 

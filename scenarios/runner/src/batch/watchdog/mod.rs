@@ -108,12 +108,6 @@ impl StepTime {
         self.own + self.others.values().copied().max().unwrap_or_default()
     }
 
-    /// Whether the step's real time has reached [`REAL_TIME_MAX`].
-    #[must_use]
-    pub fn is_starved(&self) -> bool {
-        self.real >= REAL_TIME_MAX
-    }
-
     pub(super) const fn real_time(&self) -> Duration {
         self.real
     }

@@ -45,7 +45,7 @@ pub struct DataFile {
     module: Option<String>,
 }
 
-/// Registers a data file like [`DataFile::note_sent`]. `module` is the name under which the code has imported it.
+/// Registers a data file like `DataFile::note_sent`. `module` is the name under which the code has imported it.
 ///
 /// # Errors
 /// If it cannot be read.
@@ -105,7 +105,7 @@ impl DataFile {
     ///
     /// # Errors
     /// If it cannot be read.
-    pub fn note_sent(
+    pub(crate) fn note_sent(
         name: PathBuf,
         is_from_working_folder: bool,
         path: PathBuf,

@@ -173,32 +173,32 @@ impl DependencyStore {
     }
 }
 
-/// Tracks data files like [`Experiment::keep_data_in`], for an experiment that reuses runs. Its new points may read new files. An update
-/// replaces the results of the folder, so it begins without their dependencies.
-///
-/// # Errors
-/// If this is no update, and the runs in the folder have read other data.
-pub fn track_data_for_reuse(experiment: &Experiment, results: &Path, is_update: bool) -> Result<(), String> {
-    match is_update {
-        true => experiment.init_dependency_store(results, OrderedSet::new()),
-        false => experiment.keep_data_in(results)?,
-    }
-    experiment.with_store(|store| (store.is_continued, store.is_update) = (false, is_update));
-    Ok(())
-}
-
-/// The dependencies of all runs of an experiment so far.
-#[must_use]
-pub fn dependencies_of(experiment: &Experiment) -> Dependencies {
-    experiment.with_store(|store| store.all.clone()).unwrap_or_default()
-}
-
-/// Adds the dependencies of runs that an experiment takes from the result folder `from`.
-pub fn adopt_dependencies(experiment: &Experiment, dependencies: Dependencies, from: &Path) {
-    experiment.with_store(|store| store.add(dependencies, Some(from)));
-}
-
 impl Experiment {
+    /// Tracks data files like [`Experiment::keep_data_in`], for an experiment that reuses runs. Its new points may read new files. An update
+    /// replaces the results of the folder, so it begins without their dependencies.
+    ///
+    /// # Errors
+    /// If this is no update, and the runs in the folder have read other data.
+    pub fn track_data_for_reuse(&self, results: &Path, is_update: bool) -> Result<(), String> {
+        match is_update {
+            true => self.init_dependency_store(results, OrderedSet::new()),
+            false => self.keep_data_in(results)?,
+        }
+        self.with_store(|store| (store.is_continued, store.is_update) = (false, is_update));
+        Ok(())
+    }
+
+    /// The dependencies of all runs of an experiment so far.
+    #[must_use]
+    pub fn dependencies(&self) -> Dependencies {
+        self.with_store(|store| store.all.clone()).unwrap_or_default()
+    }
+
+    /// Adds the dependencies of runs that an experiment takes from the result folder `from`.
+    pub fn adopt_dependencies(&self, dependencies: Dependencies, from: &Path) {
+        self.with_store(|store| store.add(dependencies, Some(from)));
+    }
+
     /// Checks that the experiment's guests would now read the same data as in the runs of a result folder.
     ///
     /// # Errors
@@ -275,7 +275,7 @@ impl Experiment {
     pub fn merge_data_of(&self, other: &Path) -> Result<(), String> {
         if self.workers.is_some() {
             let data_files = read_manifest(other)?;
-            adopt_dependencies(self, Dependencies { data_files, observations: OrderedSet::new() }, other);
+            self.adopt_dependencies(Dependencies { data_files, observations: OrderedSet::new() }, other);
         }
         Ok(())
     }
@@ -287,8 +287,7 @@ impl Experiment {
     pub fn finish_data(&self) -> Result<Vec<String>, String> {
         let Some(workers) = &self.workers else { return Ok(Vec::new()) };
         let data_files = DataFile::kept_in(workers.scenario_folder())?.into_iter().collect();
-        adopt_dependencies(
-            self,
+        self.adopt_dependencies(
             Dependencies { data_files, observations: OrderedSet::new() },
             workers.scenario_folder(),
         );

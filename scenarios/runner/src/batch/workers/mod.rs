@@ -1,21 +1,21 @@
-//! Worker processes for the runs of [guests](crate::run::guests).
+//! Worker processes for the runs of [guests].
 //!
 //! A Python interpreter runs one thread at a time, so only processes use several cores. They also keep the command alive if a guest ends
 //! its interpreter, and reveal what depends on the addresses of a process.
 //!
-//! Each worker reads the experiment again, from the texts that its parent has read. Then it gets one [`WorkOrder`] at a time on its
+//! Each worker reads the experiment again, from the texts that its parent has read. Then it gets one `WorkOrder` at a time on its
 //! standard input, and answers on its standard output. It ends as soon as its input ends, so it never outlives its parent.
 
-pub(crate) mod data_file;
-pub(crate) mod dependencies;
-pub(crate) mod executor;
-pub(crate) mod fixed_seeds;
-pub(crate) mod observation;
+pub mod data_file;
+pub mod dependencies;
+pub mod executor;
+pub mod fixed_seeds;
+pub mod observation;
 mod pipe;
-pub(crate) mod process;
+pub mod process;
 mod serve;
 pub(crate) mod transcript;
-pub(crate) mod warm_pool;
+pub mod warm_pool;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -88,7 +88,7 @@ pub(crate) enum WorkOrder {
 
 impl WorkOrder {
     fn encode(&self) -> Vec<u8> {
-        postcard::to_allocvec(self).expect("an order holds only plain values")
+        postcard::to_vec(self).expect("an order holds only plain values")
     }
 }
 

@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 const FRAME_MARKER: [u8; 4] = *b"\0sb\n";
 
 pub(super) fn send(to: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
-    send_encoded(to, &postcard::to_allocvec(value).map_err(io::Error::other)?)
+    send_encoded(to, &postcard::to_vec(value).map_err(io::Error::other)?)
 }
 
 pub(super) fn send_encoded(to: &mut impl Write, encoded: &[u8]) -> io::Result<()> {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::__private::IsQuorum;
+use seedbed_contract::declarations::IsQuorum;
 use seedbed_contract::{ActiveFault, Context, InputOf, Never, NodeId, Protocol, Time, View};
 use serde::Serialize;
 

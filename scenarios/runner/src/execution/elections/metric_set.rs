@@ -1,6 +1,9 @@
 //! Selects the election metrics and conditions that the runner adds to a protocol.
 
-use seedbed_contract::__private::{Base, ELECTION_CONDITIONS, Leadership, Terms, by_roles};
+use seedbed_contract::declarations::Base;
+use seedbed_contract::leadership::conditions::ELECTION_CONDITIONS;
+use seedbed_contract::leadership::terms::Terms;
+use seedbed_contract::leadership::{Leadership, by_roles};
 use seedbed_contract::settings::Shape;
 use seedbed_contract::{Check, Metric, Subject};
 

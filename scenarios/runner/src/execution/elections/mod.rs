@@ -10,11 +10,13 @@ mod tracker;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use seedbed_contract::__private::{Belief, IsQuorum, RolesTable};
+use seedbed_contract::declarations::IsQuorum;
+use seedbed_contract::leadership::census::Belief;
+use seedbed_contract::leadership::roles_table::RolesTable;
 use seedbed_contract::{
     Answer, Declarations, Findings, Following, NodeId, Observation, RunEvent, Subject, View,
 };
-use seedbed_reports::__private::listed;
+use seedbed_reports::ranking::listed;
 
 use self::erased_view::ErasedView;
 use self::metric_set::ElectionMetricSet;

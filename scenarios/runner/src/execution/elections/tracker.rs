@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_contract::__private::{
-    Belief, Census, Leader, Leadership, Successors, Terms, has_degraded_link, is_linked,
-};
+use seedbed_contract::leadership::census::{Belief, Census};
+use seedbed_contract::leadership::conditions::Successors;
+use seedbed_contract::leadership::terms::Terms;
+use seedbed_contract::leadership::{Leader, Leadership, has_degraded_link, is_linked};
 use seedbed_contract::{Duration, Findings, NodeId, Time, unknown_condition};
 
 use super::erased_view::QuorumViewRef;

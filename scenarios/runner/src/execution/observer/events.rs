@@ -6,16 +6,6 @@ use seedbed_sim::fault::Action;
 
 use super::Observer;
 
-/// Tells the observer that the real engine has carried out a fault action.
-pub fn note_fault<P: Subject>(observer: &mut Observer<P>, action: &Action, view: &dyn View<P>) {
-    observer.on_fault(action, view);
-}
-
-/// Passes ended requests to the logs and the probe. The real engine calls this after anything that may have ended one.
-pub fn drain_ended_requests<P: Subject>(observer: &mut Observer<P>, view: &dyn View<P>) {
-    observer.drain_ended_requests(Some(view));
-}
-
 impl<P: Subject> Observer<P> {
     /// Emits [`RunEvent::Began`] once. No view exists when the observer is made, so each hook that can be the first calls this.
     #[inline]
@@ -44,7 +34,8 @@ impl<P: Subject> Observer<P> {
         self.probe.on_event(event, view, &mut self.findings);
     }
 
-    pub(super) fn on_fault(&mut self, action: &Action, view: &dyn View<P>) {
+    /// The engine has carried out a fault action.
+    pub fn on_fault(&mut self, action: &Action, view: &dyn View<P>) {
         self.ensure_begun(view);
         self.probe.changes.invalidate_all();
         if let Action::Pause { node } | Action::Resume { node } = *action {
@@ -73,7 +64,8 @@ impl<P: Subject> Observer<P> {
     }
 
     /// Moves ended requests from the workload to the logs and the probe. An aborted run has no view, so its probe is skipped.
-    pub(crate) fn drain_ended_requests(&mut self, view: Option<&dyn View<P>>) {
+    /// An engine calls this after anything that may have ended one.
+    pub fn drain_ended_requests(&mut self, view: Option<&dyn View<P>>) {
         while let Some(ended) = self.workload.pop_ended(self.clients.as_mut()) {
             self.request_log.record(&ended);
             if let Some(raw) = &mut self.raw.0 {

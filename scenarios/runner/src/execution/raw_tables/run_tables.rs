@@ -2,9 +2,8 @@
 
 use seedbed_contract::raw::{RawTable, Rows};
 use seedbed_contract::{NodeCpu, NodeId, Observation, RequestOutcome, Subject, Time, View, Wire};
-use seedbed_sim::__private::{TOTAL_LOSS, carries_messages, has_dead_links, variant_name};
 use seedbed_sim::fault::Action;
-use seedbed_sim::network::Disturbance;
+use seedbed_sim::network::{Disturbance, TOTAL_LOSS};
 
 use crate::common::raw_folder::RawFolder;
 use crate::plan::Plan;
@@ -26,8 +25,8 @@ const LINK_LOST: &str = "lost";
 const LINK_DEGRADED: &str = "degraded";
 
 pub(crate) struct RunTables {
-    /// The [true kind](Wire::true_kind) of the next message that is sent.
-    pub(crate) true_kind: Option<&'static str>,
+    /// The [kind](Wire::kind) of the next message that is sent.
+    pub(crate) next_kind: Option<&'static str>,
     folder: RawFolder,
     nodes: Vec<NodeInterval>,
     link_faults: Vec<LinkFault>,
@@ -54,9 +53,9 @@ impl RunTables {
         folder.note_warm_up(Time::ZERO + plan.warmup);
         let network = &plan.setup.network;
         let nodes = || (0..plan.setup.nodes).map(NodeId);
-        if has_dead_links(network) {
+        if network.has_dead_links() {
             for from in nodes() {
-                for to in nodes().filter(|to| !carries_messages(network, from, *to)) {
+                for to in nodes().filter(|to| !network.carries_messages(from, *to)) {
                     folder.write(
                         &LINKS,
                         &[from.into(), to.into(), LINK_LOST.into(), Time::ZERO.into(), None::<Time>.into()],
@@ -66,7 +65,7 @@ impl RunTables {
         }
         let before_start = NodeInterval { state: NODE_DOWN, since: Time::ZERO };
         Self {
-            true_kind: None,
+            next_kind: None,
             folder,
             nodes: nodes().map(|_| before_start).collect(),
             link_faults: Vec::new(),
@@ -78,16 +77,9 @@ impl RunTables {
         let now = view.now();
         match *what {
             Observation::Sent { from, to, message } => {
-                let kind = variant_name(message);
-                let true_kind = self.true_kind.take().or(kind);
-                let row = [
-                    now.into(),
-                    from.into(),
-                    to.into(),
-                    kind.into(),
-                    message.size().into(),
-                    true_kind.into(),
-                ];
+                let kind = self.next_kind.take();
+                let row =
+                    [now.into(), from.into(), to.into(), kind.into(), message.size().into(), kind.into()];
                 self.folder.write(&MESSAGES, &row);
             }
             Observation::Up { node, .. } => self.set_node_state(node, NODE_UP, now, view.node_cpu(node)),

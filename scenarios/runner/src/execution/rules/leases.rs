@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_contract::__private::NO_TWO_LEASES;
+use seedbed_contract::leadership::conditions::NO_TWO_LEASES;
 use seedbed_contract::{Findings, NodeId, Time};
 
 #[derive(Clone, Default)]

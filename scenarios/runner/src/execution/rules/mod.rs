@@ -7,10 +7,10 @@ mod terms;
 
 use std::collections::VecDeque;
 
-use seedbed_contract::__private::{
-    IsQuorum, NO_TWO_LEASES, ONE_VOTE_PER_TERM, TERMS_NEVER_GO_BACK, VoteIn, Votes,
-};
+use seedbed_contract::declarations::{IsQuorum, VoteIn};
+use seedbed_contract::leadership::conditions::{NO_TWO_LEASES, TERMS_NEVER_GO_BACK};
 use seedbed_contract::ready::STORED_BY_MAJORITY;
+use seedbed_contract::ready::votes::{ONE_VOTE_PER_TERM, Votes};
 use seedbed_contract::{
     Check, Declarations, Effect, EffectOf, Findings, Following, NodeId, Observation, Subject, Time, View,
 };
@@ -100,8 +100,12 @@ impl<P: Subject> RuleCheckers<P> {
 
     /// Counts the entries of `Stored` claims that a crash drops as possibly stored, if the first `applied` effects include a write.
     pub(super) fn on_effects_lost(&mut self, node: NodeId, effects: &VecDeque<EffectOf<P>>, applied: usize) {
-        let writes =
-            |effect: &EffectOf<P>| matches!(effect, Effect::Persist { .. } | Effect::Checkpoint { .. });
+        let writes = |effect: &EffectOf<P>| {
+            matches!(
+                effect,
+                Effect::Persist { .. } | Effect::Write { .. } | Effect::Sync | Effect::Checkpoint { .. }
+            )
+        };
         let Some(storage) = self.storage.as_mut().filter(|_| effects.iter().take(applied).any(writes)) else {
             return;
         };

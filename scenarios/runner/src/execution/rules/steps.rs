@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use seedbed_contract::__private::{StepRule, last_step};
+use seedbed_contract::step::{StepRule, last_step};
 use seedbed_contract::{Check, EffectOf, Findings, Input, InputOf, NodeId, Subject, View};
 
 use crate::common::text::cut;

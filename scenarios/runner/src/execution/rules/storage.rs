@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use seedbed_contract::__private::LogWrites;
+use seedbed_contract::observe::LogWrites;
 use seedbed_contract::ready::{Claim, STORED_BY_MAJORITY};
 use seedbed_contract::{Findings, NodeId, Time};
-use seedbed_reports::__private::listed;
+use seedbed_reports::ranking::listed;
 
 use crate::common::run_context::note_position;
 

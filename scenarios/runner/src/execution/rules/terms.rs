@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use seedbed_contract::__private::TERMS_NEVER_GO_BACK;
+use seedbed_contract::leadership::conditions::TERMS_NEVER_GO_BACK;
 use seedbed_contract::{Findings, NodeId, Time};
 
 #[derive(Clone, Default)]

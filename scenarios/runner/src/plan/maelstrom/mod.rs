@@ -23,7 +23,7 @@ const NEMESIS_ROUNDS_MAX: u64 = 10_000;
 
 /// `[maelstrom]`, checked and ready.
 #[derive(Clone, Debug)]
-pub struct MaelstromPlan {
+pub(crate) struct MaelstromPlan {
     pub(crate) spec: MaelstromSpec,
     /// The size of the cluster. The nemesis strikes any of its nodes.
     nodes: u32,

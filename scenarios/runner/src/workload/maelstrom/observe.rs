@@ -43,7 +43,7 @@ impl MaelstromRun {
             }
             Observation::End => self.close(now),
             Observation::Reply { node, id, .. } => self.note_reply(node, id, now),
-            Observation::Command { .. } | Observation::Links => {}
+            _ => {}
         }
     }
 

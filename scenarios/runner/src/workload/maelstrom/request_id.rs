@@ -27,7 +27,7 @@ pub enum Purpose {
 pub struct RequestId {
     /// Why the node gets it.
     pub purpose: Purpose,
-    /// The client. Those of the workload begin at [`FIRST_CLIENT`](Self::FIRST_CLIENT).
+    /// The client. Those of the workload begin at `FIRST_CLIENT`.
     pub client: u32,
     /// Counts the commands of the client, from 1.
     pub number: u32,
@@ -35,13 +35,13 @@ pub struct RequestId {
 
 impl RequestId {
     /// The client of all of `[[command]]`. Client 0 is free for the `init` of a program.
-    pub const WRITTEN_CLIENT: u32 = 1;
+    pub(crate) const WRITTEN_CLIENT: u32 = 1;
     /// The client that sends topologies.
     pub const SETUP_CLIENT: u32 = 2;
     /// The first client that sends final reads. There is one for each node that takes requests.
-    pub const FINAL_CLIENT: u32 = 200_000;
+    pub(crate) const FINAL_CLIENT: u32 = 200_000;
     /// The first of the other clients.
-    pub const FIRST_CLIENT: u32 = 3;
+    pub(crate) const FIRST_CLIENT: u32 = 3;
     /// In raw tables, the client of the requests that nobody has sent.
     pub(super) const NO_CLIENT: u32 = Self::FINAL_CLIENT - 1;
 
@@ -84,7 +84,7 @@ impl RequestId {
 
     /// In a run with `[maelstrom]`: whether this command is sent also at the rate 0. A shrunk scenario does not write it out.
     #[must_use]
-    pub fn is_automatic(id: CommandId) -> bool {
+    pub(crate) fn is_automatic(id: CommandId) -> bool {
         id.0 < FIRST_ID && Self::of(id).purpose != Purpose::Request
     }
 }

@@ -8,7 +8,7 @@ use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Endpoint, plain, words};
 use seedbed_real::commands::status::aligned;
 use seedbed_real::commands::{Done, Verdict, print, program};
-use seedbed_runtime::http::rest::escaped;
+use seedbed_transport::http::rest::escaped;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -16,8 +16,8 @@ use axum::http::StatusCode;
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
 use seedbed_real::commands::client::Method;
-use seedbed_runtime::http::rest::escaped;
-use seedbed_runtime::http::s3_credentials;
+use seedbed_transport::http::rest::escaped;
+use seedbed_transport::http::s3_credentials;
 
 use self::conflicts::Obstacles;
 use self::remote::{Remote, folder};

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::{Endpoints, status_of};
 use seedbed_real::commands::nodes::Nodes;
-use seedbed_runtime::http::rest::escaped;
+use seedbed_transport::http::rest::escaped;
 use serde::{Deserialize, Serialize};
 
 /// The bytes of a file in one request. If a node fails, the next one repeats no more than these.

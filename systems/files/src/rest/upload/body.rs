@@ -8,8 +8,8 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use seedbed_core_files::CHUNK;
 use seedbed_core_files::cipher::OVERHEAD;
-use seedbed_runtime::__private::{is_too_slow, paced};
-use seedbed_runtime::http::Problem;
+use seedbed_transport::http::Problem;
+use seedbed_transport::http::pace::{is_too_slow, paced};
 
 /// A client that falls this far behind the minimum rate is given up.
 const LAG_MAX: Duration = Duration::from_secs(100);

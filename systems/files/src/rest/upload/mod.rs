@@ -15,13 +15,12 @@ use axum::http::{HeaderMap, StatusCode, header::ETAG};
 use axum::response::IntoResponse;
 use bytes::Bytes;
 use seedbed_contract::Blob;
-use seedbed_core_files::__private::{Chunking, Position, chunking};
 use seedbed_core_files::cipher::Purpose;
 use seedbed_core_files::{
-    Answer, CHUNK, Command, Condition, Entry, INLINE_MAX, Metadata, Upload, check_name,
+    Answer, CHUNK, Chunking, Command, Condition, Entry, INLINE_MAX, Metadata, Position, Upload, check_name,
 };
-use seedbed_runtime::http::conditions::{Conditions, tag};
-use seedbed_runtime::http::{Caller, Problem, rest};
+use seedbed_transport::http::conditions::{Conditions, tag};
+use seedbed_transport::http::{Caller, Problem, rest};
 use serde_json::json;
 
 use self::body::{Block, Blocks};
@@ -164,7 +163,7 @@ impl NewFile {
             let tag = if began.elapsed() >= SLOW_BLOCK { Key::new()?.0.first_chunk().copied() } else { None };
             let (id, _) = self.begin(blocks.length.unwrap_or_default(), tag).await?;
             let unfinished = Unfinished::new(&self.api, id);
-            let size = match chunking(self.api.config()) {
+            let size = match self.api.config().chunking() {
                 Some(chunking) => self.append_cut(id, chunking, first, blocks).await?,
                 None => self.append_aligned(id, 0, None, first, blocks).await?,
             };

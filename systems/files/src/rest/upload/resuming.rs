@@ -4,9 +4,8 @@
 use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use bytes::Bytes;
-use seedbed_core_files::__private::{Chunking, chunking};
-use seedbed_core_files::{Answer, CHUNK, Entry, FileError, Query, Upload};
-use seedbed_runtime::http::{Problem, rest};
+use seedbed_core_files::{Answer, CHUNK, Chunking, Entry, FileError, Query, Upload};
+use seedbed_transport::http::{Problem, rest};
 use serde_json::json;
 
 use super::NewFile;
@@ -44,7 +43,7 @@ impl Resumption {
         let progress = Progress::of(api, list, upload).await?;
         // After a cut that may be anywhere, the parts need descriptors even if the node has no policies.
         let chunking =
-            chunking(api.config()).cloned().or_else(|| progress.is_described.then(Chunking::default));
+            api.config().chunking().cloned().or_else(|| progress.is_described.then(Chunking::default));
         Ok(Self { list, progress, expected: checksum, chunking })
     }
 

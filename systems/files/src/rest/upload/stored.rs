@@ -4,9 +4,8 @@
 //! scope and cluster key. So the parts may not fit together, and only a check of all of them can tell.
 
 use axum::http::StatusCode;
-use seedbed_core_files::__private::{PartFormat, Position};
-use seedbed_core_files::{Answer, CHUNK, FileError, NodeState, Query, Upload};
-use seedbed_runtime::http::Problem;
+use seedbed_core_files::{Answer, CHUNK, FileError, NodeState, PartFormat, Position, Query, Upload};
+use seedbed_transport::http::Problem;
 
 use crate::content::parts::{PartList, PlacedPart};
 use crate::content::subtrees::{self, Value};

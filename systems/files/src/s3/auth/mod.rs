@@ -10,7 +10,7 @@ use std::time::UNIX_EPOCH;
 
 use axum::http::HeaderName;
 use seedbed_contract::users::Credential;
-use seedbed_runtime::http::S3Credentials;
+use seedbed_transport::http::S3Credentials;
 
 pub(super) use self::v4::ChunkSigner;
 use super::error::{Code, Error};

@@ -98,7 +98,7 @@ impl Upload {
         let key = self.description.key;
         let Uploaded { id, verified, unfinished } = content.upload(call, key, Condition::None, None).await?;
         let own = PartChecksums { md5: verified.digests.md5, checksum: verified.digests.checksum };
-        let checksums = key.seal(Purpose::Segment(number), postcard::to_allocvec(&own).map_err(internal)?)?;
+        let checksums = key.seal(Purpose::Segment(number), postcard::to_vec(&own).map_err(internal)?)?;
         let segment = Segment { object: id, size: verified.size, modified: unix_seconds(), checksums };
         call.change(ObjectEntry::Attach { multipart: self.id, number, segment }).await?;
         unfinished.keep();

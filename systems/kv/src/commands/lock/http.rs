@@ -10,7 +10,7 @@ use futures_util::future::select_ok;
 use seedbed_core_kv::{Answer, Entry, Item, Query};
 use seedbed_real::commands::client::{Client, ClientError, Endpoints, Method, status_of};
 use seedbed_real::commands::sse;
-use seedbed_runtime::http::rest::escaped;
+use seedbed_transport::http::rest::escaped;
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;

@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use seedbed_runner::__private::is_under_nohup;
+use seedbed_runner::signals::nohup::is_under_nohup;
 use serde::{Deserialize, Serialize};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP};
 use signal_hook::iterator::SignalsInfo;

@@ -13,8 +13,8 @@ use super::*;
 
 const NO_WORK: Duration = Duration::ZERO;
 
-fn call(service: Service, argument: &[u8]) -> Call {
-    Call { service, argument: Bytes::copy_from_slice(argument), ..Call::default() }
+fn call(service: Service, argument: &[u8]) -> ServiceCall {
+    ServiceCall { service, argument: Bytes::copy_from_slice(argument), ..ServiceCall::default() }
 }
 
 /// A module in the text format.
@@ -24,7 +24,7 @@ fn module(text: &str) -> Vec<u8> {
 
 fn within(limits: Limits, module: &[u8], argument: &[u8]) -> Result<Vec<u8>, ComputeError> {
     let id = Some(Blob::new(module).id());
-    compute(&Call { module: id, limits, ..call(Service::Wasm, argument) }, NO_WORK, Some(module))
+    compute(&ServiceCall { module: id, limits, ..call(Service::Wasm, argument) }, NO_WORK, Some(module))
 }
 
 fn run(text: &str, argument: &[u8]) -> Result<Vec<u8>, ComputeError> {
@@ -36,7 +36,7 @@ fn a_stand_in_takes_its_work_in_time() {
     let call = call(Service::StandIn, b"task 7");
     assert_eq!(compute(&call, Duration::from_millis(1), None), Ok(stand_in(b"task 7")));
     let limits = Limits { time: Duration::from_millis(1), ..Limits::default() };
-    let short = Call { limits, ..call };
+    let short = ServiceCall { limits, ..call };
     assert_eq!(compute(&short, Duration::from_secs(86_400), None), Err(ComputeError::OutOfTime));
 }
 
@@ -57,7 +57,7 @@ fn hashes_are_those_of_the_standard() {
 fn primes_are_counted_within_the_limits() {
     assert_eq!(compute(&call(Service::Primes, b"10 20"), NO_WORK, None), Ok(b"4".to_vec()));
     let limits = Limits { time: Duration::from_nanos(1), ..Limits::default() };
-    let hurried = Call { limits, ..call(Service::Primes, b"100000000000000") };
+    let hurried = ServiceCall { limits, ..call(Service::Primes, b"100000000000000") };
     assert_eq!(compute(&hurried, NO_WORK, None), Err(ComputeError::OutOfTime));
 }
 
@@ -67,7 +67,7 @@ fn no_service_answers_with_more_than_it_may() {
     for (service, argument, length) in
         [(Service::StandIn, &b"x"[..], 8), (Service::Sha256, b"x", 64), (Service::Primes, b"100000", 4)]
     {
-        let call = Call { limits, ..call(service, argument) };
+        let call = ServiceCall { limits, ..call(service, argument) };
         assert_eq!(compute(&call, NO_WORK, None), Err(ComputeError::AnswerTooLong(length)));
     }
     assert_eq!(
@@ -82,9 +82,9 @@ fn no_service_answers_with_more_than_it_may() {
 fn a_call_out_of_bounds_is_refused() {
     let limits = Limits { memory: settings::Bytes(u64::MAX), time: Duration::MAX, ..Limits::default() };
     for wrong in [
-        Call { limits, ..Call::default() },
+        ServiceCall { limits, ..ServiceCall::default() },
         call(Service::Wasm, b""),
-        Call { module: Some(BlobId([0; 32])), ..Call::default() },
+        ServiceCall { module: Some(BlobId([0; 32])), ..ServiceCall::default() },
         call(Service::Sha256, &[0; 65_537]),
     ] {
         assert!(matches!(compute(&wrong, NO_WORK, None), Err(ComputeError::Call(_))));
@@ -105,7 +105,7 @@ impl Store for Blobs {
 fn a_module_is_looked_for_once() {
     // No other test has it.
     let blob = Blob::new(module(&programs::ECHO.replace("(module", "(module (func) (func) (func)")));
-    let call = Call { module: Some(blob.id()), ..call(Service::Wasm, b"again") };
+    let call = ServiceCall { module: Some(blob.id()), ..call(Service::Wasm, b"again") };
     let none = Blobs(None, 0.into());
     assert_eq!(perform(&call, NO_WORK, &none), Err(ComputeError::NoModule));
     let some = Blobs(Some(blob), 0.into());
@@ -118,7 +118,7 @@ fn a_module_is_looked_for_once() {
 #[test]
 fn a_module_under_another_ones_name_is_refused() {
     let named = Some(Blob::new(module(programs::LETTERS)).id());
-    let call = Call { module: named, ..call(Service::Wasm, b"aaa") };
+    let call = ServiceCall { module: named, ..call(Service::Wasm, b"aaa") };
     let other = module(programs::FIBONACCI);
     if let Err(failure) = compute(&call, NO_WORK, Some(&other)) {
         assert_eq!(failure, ComputeError::Invalid("its hash differs from the ID in the task".into()));
@@ -140,10 +140,10 @@ proptest! {
     #[test]
     fn any_argument_has_an_answer_or_a_failure(argument in prop::collection::vec(any::<u8>(), 0..40)) {
         for service in [Service::StandIn, Service::Sha256] {
-            let call = Call { limits: LITTLE, ..call(service, &argument) };
+            let call = ServiceCall { limits: LITTLE, ..call(service, &argument) };
             prop_assert!(compute(&call, NO_WORK, None).is_ok());
         }
-        let primes = Call { limits: LITTLE, ..call(Service::Primes, &argument) };
+        let primes = ServiceCall { limits: LITTLE, ..call(Service::Primes, &argument) };
         let _ = compute(&primes, NO_WORK, None);
         prop_assert_eq!(within(LITTLE, &module(programs::ECHO), &argument), Ok(argument));
     }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use seedbed_contract::ordered::OrderedMap;
 
-pub(crate) use self::edits::Edits;
+pub use self::edits::Edits;
 pub(crate) use self::manifest::Manifest;
 pub(crate) use self::pieces::{Generated, Piece, Pieces};
 use crate::chunking::Chunking;

@@ -41,7 +41,7 @@ impl Load {
         self.workers = workers.len() as u32;
         self.cores = OrderedMap::new();
         // With push binding, a task waits for one worker.
-        if self.additions.spans && hub.parameters.hub.binding == Binding::Late {
+        if self.submissions.spans && hub.parameters.hub.binding == Binding::Late {
             workers.iter().for_each(|kind| *self.cores.entry(kind.ram).or_default() += u64::from(kind.cores));
         }
     }
@@ -74,7 +74,7 @@ impl Load {
             RamScope::Job => ram.size.0,
         };
         let fewest = self.kinds.iter().map(|(own, _)| cores.div_ceil(1.max(*own))).min().unwrap_or(1);
-        let workers = if self.additions.spans { fewest.max(workers_min).max(1) } else { 1 };
+        let workers = if self.submissions.spans { fewest.max(workers_min).max(1) } else { 1 };
         Bytes(total.div_ceil(workers.into()))
     }
 
@@ -82,7 +82,7 @@ impl Load {
     fn note_spare_columns(&self, workers: usize, files: &dyn Files) {
         let Some(Workflow::File { times: Some(file), .. }) = &self.submissions.workflow else { return };
         let columns = self.times.first().map_or(1, Vec::len);
-        if columns == 1 && self.times.len() == BENCHMARK_VALUES && self.additions.matrix.is_none() {
+        if columns == 1 && self.times.len() == BENCHMARK_VALUES && self.submissions.matrix.is_none() {
             let mut reading = self.times_reading.clone();
             reading.doubts.push("each number counts as a task: say `matrix.workers = 16` if this is a matrix of Braun et al., or else \
                  `matrix.format = \"table\"`".into());

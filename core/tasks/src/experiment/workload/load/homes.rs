@@ -4,15 +4,16 @@ use seedbed_contract::{Dice, NodeId};
 
 use super::Load;
 use crate::cluster::Command;
+use crate::hub::encoding::RECEIVER;
 use crate::hub::state::jobs::InputHolders;
 
 impl Load {
     pub(crate) const fn offloads(&self) -> bool {
-        self.additions.offload
+        self.submissions.offload
     }
 
     pub(crate) const fn holders(&self) -> u32 {
-        self.additions.holders
+        self.submissions.holders
     }
 
     pub(crate) const fn has_homes(&self) -> bool {
@@ -20,22 +21,19 @@ impl Load {
     }
 
     pub(super) fn with_homes(&self, command: Command, dice: &mut Dice<'_>) -> Command {
-        let (user, tasks, edges, mut profiles, wait) = match command {
-            Command::Submit { user, tasks, edges, wait } => (user, tasks, edges, Vec::new(), wait),
-            Command::SubmitProfiled { user, tasks, edges, profiles, wait } => {
-                (user, tasks, edges, profiles, wait)
+        let (user, tasks, edges, profiles, inputs, wait) = match command {
+            Command::Submit { user, tasks, edges, wait } => (user, tasks, edges, Vec::new(), None, wait),
+            Command::SubmitProfiled { user, tasks, edges, profiles, inputs, wait } => {
+                (user, tasks, edges, profiles, inputs, wait)
             }
             other => return other,
         };
         let worker = |nth| NodeId(self.first_worker + nth);
         let holders = tasks.iter().flat_map(|_| self.draw_holders(self.workers, worker, dice)).collect();
-        InputHolders {
-            origin: self.offloads().then_some(InputHolders::RECEIVER),
-            is_from_hub: false,
-            holders,
-        }
-        .append_to(&mut profiles, tasks.len());
-        Command::SubmitProfiled { user, tasks, edges, profiles, wait }
+        let mut inputs = inputs.unwrap_or_default();
+        inputs.holders =
+            InputHolders { origin: self.offloads().then_some(RECEIVER), is_from_hub: false, holders };
+        Command::SubmitProfiled { user, tasks, edges, profiles, inputs: Some(inputs), wait }
     }
 
     /// Draws the holders of a command anew, if it names nodes that have not joined or have left.
@@ -45,8 +43,8 @@ impl Load {
         is_member: &dyn Fn(NodeId) -> bool,
         dice: &mut Dice<'_>,
     ) {
-        let Command::SubmitProfiled { tasks, profiles, .. } = command else { return };
-        let Some(mut homes) = InputHolders::from_profiles(profiles, tasks.len()) else { return };
+        let Command::SubmitProfiled { tasks, inputs: Some(inputs), .. } = command else { return };
+        let homes = &mut inputs.holders;
         if homes.holders.iter().copied().all(is_member) {
             return;
         }
@@ -55,7 +53,6 @@ impl Load {
         let member = |nth: u32| members[nth as usize];
         homes.holders =
             tasks.iter().flat_map(|_| self.draw_holders(members.len() as u32, member, dice)).collect();
-        homes.append_to(profiles, tasks.len());
     }
 
     /// Different ones of `count` workers, in random order.

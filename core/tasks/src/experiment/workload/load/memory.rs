@@ -17,7 +17,7 @@ impl Load {
             Some(Workflow::ForkJoin { width, stages, .. }) => width * stages,
             Some(Workflow::Layers { layers, width, .. }) => layers * width,
             Some(Workflow::File { .. }) => {
-                self.workflow.as_ref().map_or(0, |published| published.workflow.graph.len() as u32)
+                self.workflow.as_ref().map_or(0, |published| published.graph.len() as u32)
             }
         };
         let tasks = match self.submissions.jobs {

@@ -8,7 +8,7 @@ mod sizes;
 
 use std::sync::Arc;
 
-use seedbed_contract::distribution::{Distribution, DistributionSpec, Files, Reading, RowsUsed};
+use seedbed_contract::distribution::{Distribution, Files, Reading, RowsUsed};
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Bytes, Node, Problems, Setting, Shape, Spanned, Value};
@@ -19,12 +19,12 @@ use super::work::WorkDistribution;
 use crate::call::{Call, Limits, TIME_MAX};
 use crate::cluster::Command;
 use crate::dag::{EDGES_MAX, Edge};
-use crate::hub::{CORES_MAX, Needs, Profile, RETRIES_MAX, Spec, TAGS_MAX, UserId};
+use crate::hub::{CORES_MAX, Inputs, Needs, Profile, RETRIES_MAX, Spec, TAGS_MAX, UserId};
 use crate::import::jobs::{self, Job, JobColumns, JobName, Jobs, TASKS_MAX};
-use crate::import::{self, MatrixKeys, Published};
+use crate::import::{self, MatrixKeys};
 use crate::program::{NAME_FORM, ProgramCall, is_name};
 use crate::trust::{Fixed, Validation};
-use sizes::Sizes;
+use sizes::Size;
 
 /// The maximum work of a task, in nanoseconds.
 const WORK_MAX: f64 = 1e18;
@@ -58,9 +58,9 @@ settings! {
         /// Tags that a worker must have for the task.
         pub tags: Vec<String> = Vec::new(), in 0..=TAGS_MAX;
         /// Data that the worker must receive before it starts the task.
-        pub input: Bytes = Bytes(0);
+        pub input: Size = Size::Fixed(Bytes(0));
         /// Data that the task produces.
-        pub output: Bytes = Bytes(0);
+        pub output: Size = Size::Fixed(Bytes(0));
         /// Minimum trust in a worker that gets the task.
         pub trust: f64 = 0.0, in 0.0..=1000.0;
         /// Validation policy of the tasks. If not set, the hub's policy.
@@ -76,70 +76,52 @@ settings! {
         /// If true, the hub answers a submission when all its tasks have ended. If false, when it has
         /// accepted them.
         pub wait: bool = false;
-    }
-}
-
-settings! {
-    /// The keys that the frozen [`Submissions`] cannot take.
-    struct Additions {
         /// The name of the user who submits. With `users` above 1, they are `NAME-0`, `NAME-1`, and so on. Without it, all
         /// workloads have the same users. The user of a job in a file takes precedence.
-        user: Option<String> = None, in 1..=200;
+        pub user: Option<String> = None, in 1..=200;
         /// How to read a table in `jobs`, where its titles leave it open.
-        columns: Option<JobColumns> = None;
+        pub columns: Option<JobColumns> = None;
         /// How to read `workflow.times`, where the file leaves it open.
-        matrix: Option<MatrixKeys> = None;
+        pub matrix: Option<MatrixKeys> = None;
         /// Whether one of the `jobs` may take its cores on several workers at once.
-        spans: bool = true;
+        pub spans: bool = true;
         /// The hub treats the tasks as runs of the native program of this name: only workers with the tag `program:NAME` get them,
         /// and a failure ends the attempt. They still only take their `work` in time.
-        program: Option<String> = None;
+        pub program: Option<String> = None;
         /// If true, all tasks of a submission have the same `work`, which is drawn once. Not used with files.
-        same_work: bool = false;
+        pub same_work: bool = false;
         /// The priority of all tasks, in place of a random one.
-        fixed_priority: Option<u32> = None, in 0..=1_000_000;
+        pub fixed_priority: Option<u32> = None, in 0..=1_000_000;
         /// If true, each task's `input` starts at the node that gets the command, which may be a worker, and its `output` returns
         /// there. Response times and deadlines then count from the client and back.
-        offload: bool = false;
+        pub offload: bool = false;
         /// Number of workers that have a task's `input` from the start, drawn for each task. With 0, the hub has it.
-        holders: u32 = 0, in 0..=HOLDERS_MAX;
+        pub holders: u32 = 0, in 0..=HOLDERS_MAX;
     }
+    verify = Submissions::consistent;
 }
 
-settings! {
-    /// The submissions of clients.
-    struct LoadKeys {
-        submissions: Submissions, flat;
-        additions: Additions, flat;
-    }
-    verify = LoadKeys::consistent;
-}
-
-impl LoadKeys {
+impl Submissions {
     fn consistent(&self) -> Result<(), (&'static str, String)> {
-        if self.additions.program.as_ref().is_some_and(|name| !is_name(name)) {
+        if self.program.as_ref().is_some_and(|name| !is_name(name)) {
             return Err(("program", format!("must have {NAME_FORM}")));
         }
-        if self.additions.fixed_priority.is_some() && self.submissions.priority > 0 {
+        if self.fixed_priority.is_some() && self.priority > 0 {
             return Err((
                 "fixed_priority",
                 "cannot be combined with `priority`, which draws a priority for each task".into(),
             ));
         }
-        if let Some(problem) = self.submissions.workflow.as_ref().and_then(Workflow::excess) {
+        if let Some(problem) = self.workflow.as_ref().and_then(Workflow::excess) {
             return Err(("workflow", problem));
         }
-        match (&self.submissions.workflow, &self.submissions.jobs) {
-            (_, None) if self.additions.columns.is_some() => {
-                Err(("columns", "needs a table in `jobs`".into()))
-            }
+        match (&self.workflow, &self.jobs) {
+            (_, None) if self.columns.is_some() => Err(("columns", "needs a table in `jobs`".into())),
             (Some(Workflow::File { file, times: None, .. }), _) if file.is_empty() => {
                 Err(("workflow", "needs a `file`, or `times` of independent tasks".into()))
             }
             (Some(Workflow::File { times: Some(_), .. }), _) => Ok(()),
-            _ if self.additions.matrix.is_some() => {
-                Err(("matrix", "needs a file in `workflow.times`".into()))
-            }
+            _ if self.matrix.is_some() => Err(("matrix", "needs a file in `workflow.times`".into())),
             _ => Ok(()),
         }
     }
@@ -217,11 +199,9 @@ impl Workflow {
 #[derive(Clone, Debug, Default)]
 pub struct Load {
     pub(crate) submissions: Submissions,
-    additions: Additions,
-    sizes: Sizes,
     /// The work of tasks, if it is drawn from a table.
     work: Option<Distribution>,
-    workflow: Option<Arc<Published>>,
+    workflow: Option<Arc<import::Workflow>>,
     /// For each task of the workflow, its time on each worker.
     times: Arc<Vec<Vec<Duration>>>,
     /// How the times were read.
@@ -241,26 +221,13 @@ pub struct Load {
 
 impl Setting for Load {
     fn shape() -> Shape {
-        let mut shape = LoadKeys::shape();
-        Sizes::allow_in(&mut shape);
-        shape
+        Submissions::shape()
     }
     fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
-        let mut node = node.clone();
-        let sizes = match &mut node.value {
-            Value::Table(table) => Sizes::take_from(table, problems)?,
-            _ => Sizes::default(),
-        };
-        let LoadKeys { submissions, additions } = LoadKeys::read(&node, problems)?;
-        Some(Self { submissions, additions, sizes, ..Self::default() })
+        Some(Self { submissions: Submissions::read(node, problems)?, ..Self::default() })
     }
     fn write(&self) -> Option<Value> {
-        let mut value =
-            LoadKeys { submissions: self.submissions.clone(), additions: self.additions.clone() }.write()?;
-        if let Value::Table(table) = &mut value {
-            self.sizes.put_into(table);
-        }
-        Some(value)
+        self.submissions.write()
     }
 }
 
@@ -270,37 +237,8 @@ impl Load {
     pub fn of(submissions: Submissions) -> Self {
         let mut load = Self { submissions, ..Self::default() };
         // Without files, only an empirical distribution could fail.
-        let _ = load.supply(&mut |_| Err("there are no files".into()));
+        let _ = load.supply_shared(&|_: &str| Err("there are no files".into()));
         load
-    }
-
-    /// Reads the files that the submissions name.
-    ///
-    /// # Errors
-    /// The key that names the file, and the reason.
-    pub(crate) fn supply(
-        &mut self,
-        read: &mut dyn FnMut(&str) -> Result<String, String>,
-    ) -> Result<(), (&'static str, String)> {
-        let texts: OrderedMap<String, _> =
-            self.files().into_iter().map(|name| (name.to_owned(), read(name))).collect();
-        self.supply_shared(&|name: &str| {
-            texts.get(name).cloned().unwrap_or_else(|| Err("no key names it".into()))
-        })
-    }
-
-    /// The names of the files that the submissions need.
-    fn files(&self) -> Vec<&str> {
-        let mut names = Vec::new();
-        if let WorkDistribution::Other(DistributionSpec::Empirical { file, .. }) = &self.submissions.work {
-            names.push(file.as_str());
-        }
-        if let Some(Workflow::File { file, times, .. }) = &self.submissions.workflow {
-            names.extend(Some(file.as_str()).filter(|file| !file.is_empty()));
-            names.extend(times.as_ref().map(|times| times.as_str()));
-        }
-        names.extend(self.submissions.jobs.as_ref().map(|jobs| jobs.as_str()));
-        names
     }
 
     /// Reads the files that the submissions name, once for all points of a sweep.
@@ -312,7 +250,7 @@ impl Load {
             self.work = Some(spec.build(files).map_err(|error| ("work", error.to_string()))?);
         }
         if let Some(Workflow::File { file, times, unit, .. }) = &self.submissions.workflow {
-            let matrix = self.additions.matrix.clone().unwrap_or_default();
+            let matrix = self.submissions.matrix.clone().unwrap_or_default();
             let source = format!("{:?} {unit:?}", file.value);
             let wrong = |name: &str, problem: String| ("workflow", format!("{name}: {problem}"));
             let workflow = match times {
@@ -330,13 +268,8 @@ impl Load {
             if let Some(times) = times {
                 let read = files.shared(&format!("{source} {:?} {matrix:?}", times.value), || {
                     let text = files.read(times)?;
-                    let read = import::times_with_reading(
-                        &text,
-                        &workflow.workflow.graph,
-                        *unit,
-                        &matrix,
-                        file.is_empty(),
-                    );
+                    let read =
+                        import::times_with_reading(&text, &workflow.graph, *unit, &matrix, file.is_empty());
                     read.map(|(times, reading)| (Arc::new(times), reading)).map_err(|error| error.to_string())
                 });
                 (self.times, self.times_reading) = read.map_err(|problem| wrong(times, problem))?;
@@ -345,7 +278,7 @@ impl Load {
             self.workflow = Some(workflow);
         }
         if let Some(file) = &self.submissions.jobs {
-            let columns = self.additions.columns.as_ref();
+            let columns = self.submissions.columns.as_ref();
             let read = files.shared(&format!("{:?} {columns:?}", file.value), || {
                 jobs::read(&files.read(file)?, columns).map(|(jobs, reading)| (Arc::new(jobs), reading))
             });
@@ -387,19 +320,26 @@ impl Load {
             let job = self.jobs.list.get(usize::try_from(turn.number).ok()?)?;
             let (tasks, profiles) = (0..job.tasks).map(|nth| self.job(job, nth, dice)).unzip();
             let user = job.user.unwrap_or(user);
-            return Some(Command::SubmitProfiled { user, tasks, edges: Vec::new(), profiles, wait });
+            return Some(Command::SubmitProfiled {
+                user,
+                tasks,
+                edges: Vec::new(),
+                profiles,
+                inputs: None,
+                wait,
+            });
         }
         if let (Some(Workflow::File { scale, .. }), Some(published)) =
             (&self.submissions.workflow, &self.workflow)
         {
-            let graph = &published.workflow.graph;
+            let graph = &published.graph;
             let tasks = (0..graph.len()).map(|at| self.published(published, at, *scale, turn.number, dice));
-            let (tasks, mut profiles) = tasks.unzip();
-            if !published.files.all.is_empty() {
-                published.files.append_to(&mut profiles);
-            }
+            let (tasks, profiles) = tasks.unzip();
+            let has_files = !published.files.all.is_empty();
+            let inputs = has_files
+                .then(|| Box::new(Inputs { files: Some(published.files.clone()), ..Inputs::default() }));
             let edges = graph.edges().collect();
-            return Some(Command::SubmitProfiled { user, tasks, edges, profiles, wait });
+            return Some(Command::SubmitProfiled { user, tasks, edges, profiles, inputs, wait });
         }
         let (mut tasks, edges): (Vec<Spec>, _) = match &self.submissions.workflow {
             None => {
@@ -409,27 +349,24 @@ impl Load {
             }
             Some(workflow) => self.workflow(workflow, turn.number, dice),
         };
-        if let ([first, others @ ..], true) = (&mut tasks[..], self.additions.same_work) {
+        if let ([first, others @ ..], true) = (&mut tasks[..], self.submissions.same_work) {
             others.iter_mut().for_each(|task| task.work = first.work);
         }
         if self.submissions.workflow.is_some() && edges.is_empty() {
             let profiles = vec![Profile { in_workflow: true, ..Profile::default() }; tasks.len()];
-            return Some(Command::SubmitProfiled { user, tasks, edges, profiles, wait });
+            return Some(Command::SubmitProfiled { user, tasks, edges, profiles, inputs: None, wait });
         }
         Some(Command::Submit { user, tasks, edges, wait })
     }
 
     /// Whether a key or a column gives tasks an input.
     pub(crate) fn has_inputs(&self) -> bool {
-        let [is_drawn, _] = self.sizes.are_drawn();
-        is_drawn
-            || self.submissions.input.0 > 0
-            || self.additions.columns.as_ref().is_some_and(JobColumns::has_inputs)
+        !self.submissions.input.is_zero()
+            || self.submissions.columns.as_ref().is_some_and(JobColumns::has_inputs)
     }
 
     pub(crate) fn has_outputs(&self) -> bool {
-        let [_, is_drawn] = self.sizes.are_drawn();
-        is_drawn || self.submissions.output.0 > 0 || self.jobs.list.iter().any(|job| job.output.is_some())
+        !self.submissions.output.is_zero() || self.jobs.list.iter().any(|job| job.output.is_some())
     }
 
     /// The user whose turn it is.
@@ -439,7 +376,7 @@ impl Load {
     }
 
     fn user_name(&self, nth: u64) -> Option<String> {
-        let name = self.additions.user.as_ref()?;
+        let name = self.submissions.user.as_ref()?;
         Some(if self.submissions.users == 1 { name.clone() } else { format!("{name}-{nth}") })
     }
 
@@ -487,7 +424,7 @@ impl Load {
         let submissions = &self.submissions;
         let cores_to = submissions.cores_to.unwrap_or(submissions.cores).max(submissions.cores);
         let steps = submissions.ram_to.map_or(1, |to| to.0 / submissions.ram.0.max(1)).max(1);
-        let mut spec = Spec {
+        let spec = Spec {
             call: Call::stand_in(format!("{number}/{name}")),
             name,
             needs: Needs {
@@ -496,19 +433,17 @@ impl Load {
                 tags: submissions.tags.clone(),
             },
             work: submissions.work.draw(self.work.as_ref(), dice),
-            input: submissions.input,
-            output: submissions.output,
             trust: Fixed::of(submissions.trust),
             validation: submissions.validation,
             overlap: submissions.overlap,
             priority: dice.below(u64::from(submissions.priority) + 1) as u32
-                + self.additions.fixed_priority.unwrap_or(0),
+                + self.submissions.fixed_priority.unwrap_or(0),
             deadline: submissions.deadline,
             retries: submissions.retries,
+            input: submissions.input.draw(dice),
+            output: submissions.output.draw(dice),
         };
-        let [input, output] = self.sizes.draw(dice);
-        (spec.input, spec.output) = (input.unwrap_or(spec.input), output.unwrap_or(spec.output));
-        match &self.additions.program {
+        match &self.submissions.program {
             Some(name) => as_program(spec, name),
             None => spec,
         }
@@ -539,7 +474,7 @@ impl Load {
     /// A task of a workflow from a file. What the file lacks is random.
     fn published(
         &self,
-        Published { workflow, outputs, .. }: &Published,
+        workflow: &import::Workflow,
         at: usize,
         scale: f64,
         number: u64,
@@ -568,7 +503,7 @@ impl Load {
         if self.offloads() {
             // The key `output` counts only for the last tasks.
             let of_key = if workflow.graph.successors(at).next().is_none() { spec.output.0 } else { 0 };
-            spec.output = Bytes(of_key.saturating_add(outputs.get(at).map_or(0, |unread| unread.0)));
+            spec.output = Bytes(of_key.saturating_add(workflow.outputs.get(at).map_or(0, |unread| unread.0)));
         }
         (spec, Profile { times, in_workflow: true, ..Profile::default() })
     }
@@ -586,27 +521,27 @@ impl Load {
 /// A task as `task submit` would give it to a native program.
 fn as_program(mut spec: Spec, name: &str) -> Spec {
     let is_compared = *spec.validation.get_or_insert(Validation::None) != Validation::None;
-    let input = spec.call.argument.clone();
+    let input = spec.call.argument();
     let program = ProgramCall { name: name.into(), input, is_compared, ..ProgramCall::default() };
     if let Err(place) = spec.needs.tags.binary_search(&program.tag()) {
         spec.needs.tags.insert(place, program.tag());
     }
-    Spec { call: Arc::new(program.into_call(Limits { time: TIME_MAX, ..Limits::default() })), ..spec }
+    Spec { call: Arc::new(Call::Program(program, Limits { time: TIME_MAX, ..Limits::default() })), ..spec }
 }
 
 /// The workflow of a text.
-fn published_workflow(text: &str, unit: Duration) -> Result<(Arc<Published>, Reading), String> {
+fn published_workflow(text: &str, unit: Duration) -> Result<(Arc<import::Workflow>, Reading), String> {
     let (workflow, reading) = import::workflow_with_reading(text, unit).map_err(|error| error.to_string())?;
     Ok((for_one_submission(workflow)?, reading))
 }
 
 /// The tasks of a table of run times.
-fn independent_tasks(text: &str, unit: Duration, keys: &MatrixKeys) -> Result<Arc<Published>, String> {
-    for_one_submission(import::independent_tasks(text, unit, keys).map_err(|error| error.to_string())?.into())
+fn independent_tasks(text: &str, unit: Duration, keys: &MatrixKeys) -> Result<Arc<import::Workflow>, String> {
+    for_one_submission(import::independent_tasks(text, unit, keys).map_err(|error| error.to_string())?)
 }
 
-fn for_one_submission(published: Published) -> Result<Arc<Published>, String> {
-    let count = published.workflow.graph.len();
+fn for_one_submission(published: import::Workflow) -> Result<Arc<import::Workflow>, String> {
+    let count = published.graph.len();
     if count > TASKS_MAX as usize {
         return Err(format!("has {count} tasks, which is more than the maximum of {TASKS_MAX}"));
     }

@@ -1,15 +1,56 @@
-//! Distributions of the sizes of `input` and `output`.
+//! The sizes of `input` and `output`.
 
 use seedbed_contract::distribution::{Distribution, DistributionError};
-use seedbed_contract::settings::{Bytes, Node, Problems, Setting, Shape, Span, Table};
+use seedbed_contract::settings::{Bytes, Node, Problems, Setting, Shape, Value};
 use seedbed_contract::{Dice, Duration, variants};
 
-/// The keys of the frozen `Submissions` that may be a distribution in the place of one size.
-const KEYS: [&str; 2] = ["input", "output"];
+/// The size of the data of tasks.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Size {
+    /// The same for all tasks.
+    Fixed(Bytes),
+    /// Each task draws its own. The distribution is built from the settings beside it.
+    Drawn(SizeSpec, Distribution),
+}
+
+impl Size {
+    pub(super) const fn is_zero(&self) -> bool {
+        matches!(self, Self::Fixed(Bytes(0)))
+    }
+
+    pub(super) fn draw(&self, dice: &mut Dice<'_>) -> Bytes {
+        match self {
+            Self::Fixed(size) => *size,
+            Self::Drawn(_, sizes) => Bytes(sizes.draw(dice.below(u64::MAX))),
+        }
+    }
+}
+
+impl Setting for Size {
+    fn shape() -> Shape {
+        Shape::Either(vec![Bytes::shape(), SizeSpec::shape()])
+    }
+
+    fn read(node: &Node, problems: &mut Problems) -> Option<Self> {
+        if node.table().is_none() {
+            return Bytes::read(node, problems).map(Self::Fixed);
+        }
+        let spec = SizeSpec::read(node, problems)?;
+        let sizes = spec.build().ok()?;
+        Some(Self::Drawn(spec, sizes))
+    }
+
+    fn write(&self) -> Option<Value> {
+        match self {
+            Self::Fixed(size) => size.write(),
+            Self::Drawn(spec, _) => spec.write(),
+        }
+    }
+}
 
 variants! {
     /// A distribution of sizes. Each task draws its own.
-    enum SizeSpec by "distribution" {
+    pub enum SizeSpec by "distribution" {
         /// Any size between two bounds, with equal probability.
         Uniform {
             /// The lower bound.
@@ -74,50 +115,5 @@ impl SizeSpec {
                 self.build().map(drop).map_err(|error| ("distribution", format!("cannot be drawn: {error}")))
             }
         }
-    }
-}
-
-/// The distributions of a workload, in the order of [`KEYS`].
-#[derive(Clone, Debug, Default)]
-pub(super) struct Sizes([Option<(SizeSpec, Distribution)>; 2]);
-
-impl Sizes {
-    /// Lets the keys of a table take a distribution, too.
-    pub(super) fn allow_in(shape: &mut Shape) {
-        let Shape::Table(fields) = shape else { return };
-        for key in KEYS {
-            let field = fields.find_mut(key).expect("a key of submissions");
-            field.shape = Shape::Either(vec![Bytes::shape(), SizeSpec::shape()]);
-        }
-    }
-
-    /// Removes the distributions from a table, and reads them.
-    pub(super) fn take_from(table: &mut Table, problems: &mut Problems) -> Option<Self> {
-        let mut sizes = Self::default();
-        for (key, slot) in KEYS.into_iter().zip(&mut sizes.0) {
-            if table.find(key).is_some_and(|node| node.table().is_some()) {
-                let spec = SizeSpec::read(&table.remove(key)?, problems)?;
-                *slot = Some((spec.clone(), spec.build().ok()?));
-            }
-        }
-        Some(sizes)
-    }
-
-    pub(super) fn put_into(&self, table: &mut Table) {
-        for (key, slot) in KEYS.into_iter().zip(&self.0) {
-            if let Some(value) = slot.as_ref().and_then(|(spec, _)| spec.write()) {
-                table.insert(key, Span::default(), Node::unwritten(value));
-            }
-        }
-    }
-
-    /// Whether `input` and `output` are drawn.
-    pub(super) fn are_drawn(&self) -> [bool; 2] {
-        self.0.each_ref().map(Option::is_some)
-    }
-
-    /// The input and the output of a task, as far as they are drawn.
-    pub(super) fn draw(&self, dice: &mut Dice<'_>) -> [Option<Bytes>; 2] {
-        self.0.each_ref().map(|slot| slot.as_ref().map(|(_, sizes)| Bytes(sizes.draw(dice.below(u64::MAX)))))
     }
 }

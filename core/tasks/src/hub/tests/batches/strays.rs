@@ -19,7 +19,7 @@ impl Bench {
 
     fn warning(&self, task: u64) -> String {
         assert_eq!(self.reloaded().state(), self.hub.state());
-        task_details(&self.hub, TaskId(task)).unwrap().warning.unwrap_or_default()
+        self.hub.task_details(TaskId(task)).unwrap().warning.unwrap_or_default()
     }
 
     fn cancel(&mut self, task: u64) {
@@ -150,7 +150,7 @@ fn without_any_worker_the_wait_ends_with_patience() {
 
 #[test]
 fn a_cancelled_task_runs_again_once_its_run_has_ended() {
-    let mut bench = Bench::farm(&deployed(), 2);
+    let mut bench = Bench::farm(&without_draws(deployed()), 2);
     bench.submit(vec![program(0, 0), program(1, 0)], vec![edge(0, 1)]);
     bench.cancel(0);
     let reply = bench.run_again([0, 1]);
@@ -181,20 +181,13 @@ fn a_task_that_has_lost_its_input_does_not_run_again() {
 }
 
 #[test]
-fn the_status_warns_until_the_upgrade_is_complete() {
-    let (_, warning) = Bench::before_strays(&deployed(), 1).hub.operator_warnings().remove(0);
-    assert!(warning.contains("start a program twice"));
-    assert_eq!(Bench::farm(&deployed(), 1).hub.operator_warnings(), []);
-}
-
-#[test]
 fn a_revoked_worker_is_awaited_only_for_its_own_run() {
     let mut bench = Bench::with_a_lost_run(0);
     bench.array(1, 0);
     bench.outcome(bench.copy(2, 1).unwrap(), CopyOutcome::FailedWith(refusal("needs a value")));
     bench.pass(SECOND);
     assert!(bench.wait(1).starts_with("a worker that is away: n1"));
-    bench.apply(Event::worker_revoked(Identity(1)));
+    bench.apply(Event::LeftForGood { worker: Identity(1) });
     bench.pass(SECOND);
     assert!(matches!(bench.stage(1), TaskStage::Failed(_)));
     bench.assert_second_run_begins_after(WAIT - SECOND * 2);

@@ -22,6 +22,7 @@ fn cluster(name: &str, validation: Validation, cores: &[u32]) -> Bench {
 
 fn submit(bench: &mut Bench, tasks: Vec<Spec>, profiles: Vec<Profile>) {
     bench.apply(Event::SubmitProfiled {
+        inputs: None,
         command: CommandId(1),
         user: UserId(0),
         tasks,

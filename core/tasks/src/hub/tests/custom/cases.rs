@@ -195,7 +195,7 @@ impl policy::TrustPolicy for Probation {
 fn a_worker_gets_its_spot_check_as_soon_as_the_hub_knows_an_answer() {
     let mut bench = bench(Definition::of::<dyn policy::TrustPolicy, Probation>());
     bench.submit(vec![spec(0), spec(1)], Vec::new());
-    bench.apply_unseen(Event::WorkerJoined { worker: Identity(1), capacity: capacity(1) });
+    bench.apply_unseen(Event::Registered { worker: Identity(1), capacity: capacity(1) });
     assert!(bench.running().is_empty());
     bench.compute_reference(|_| "right".into());
     bench.answer(1, 0, "right");

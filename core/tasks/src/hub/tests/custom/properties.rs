@@ -17,7 +17,7 @@ plain_policy!(Twin);
 impl policy::NodePolicy for Twin {
     fn choose(&mut self, _: &Task, workers: &[Worker], cx: &mut Context<'_>) -> Choice {
         let [one, other] = [(); 2].map(|()| &workers[cx.dice.below(workers.len() as u64) as usize]);
-        Choice::Worker(if (one.load, one.id) < (other.load, other.id) { one.id } else { other.id })
+        Choice::Worker(if one.load <= other.load { one.id } else { other.id })
     }
 
     fn search(&self) -> Search {

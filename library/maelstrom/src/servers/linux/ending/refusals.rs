@@ -7,8 +7,8 @@
 use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};
 
-use seedbed_tracer::__private::is_virtual_id;
 use seedbed_tracer::Refusal;
+use seedbed_tracer::machine::is_virtual_id;
 
 /// Loaders, allocators and runtimes look at or below these paths at each start, and do without what they seek. Such a refusal is in
 /// the step of each early failure, and explains none. Files with a stand-in are never refused, and need no entry.

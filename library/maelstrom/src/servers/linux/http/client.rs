@@ -6,9 +6,9 @@ use std::net::SocketAddrV4;
 
 use seedbed_contract::{CommandId, Duration};
 use seedbed_library::library::{Command, Data, Io, Reply};
-use seedbed_runner::run::warn;
-use seedbed_tracer::__private::TcpStream;
+use seedbed_runner::common::run_context::warn;
 use seedbed_tracer::Machine;
+use seedbed_tracer::net::TcpStream;
 use serde_json::json;
 
 use super::directory::Directory;

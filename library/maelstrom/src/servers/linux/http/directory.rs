@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 use seedbed_contract::NodeId;
 use seedbed_contract::settings::nearest;
-use seedbed_runner::run::servers::NodeSpec;
+use seedbed_runner::registry::servers::NodeSpec;
 
 use super::request::Url;
 

@@ -58,8 +58,11 @@ impl Load {
         directory: &Directory,
     ) -> Result<Self, Problems> {
         let Some(command) = command else {
-            let span =
-                workloads.iter().find(|it| it.command.is_none()).map_or_else(Span::default, |it| it.to.span);
+            let span = workloads
+                .iter()
+                .find(|it| it.command.is_none())
+                .and_then(|it| it.to.as_ref())
+                .map_or_else(Span::default, |to| to.span);
             return Err(Problem::new(span, "a workload of servers needs an HTTP request")
                 .expected(EXAMPLE)
                 .into());

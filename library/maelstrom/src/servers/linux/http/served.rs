@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use seedbed_contract::{Check, CommandId, Duration, Findings, NodeId, Observation, Time, View};
 use seedbed_library::library::{Command, Reply};
 use seedbed_library::opaque::Opaque;
-use seedbed_runner::__private::warn_of_results;
+use seedbed_runner::common::remarks::warn_of_results;
 
 use super::request::Request;
 

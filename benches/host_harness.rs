@@ -137,6 +137,7 @@ fn setup() -> Setup<Diligent> {
         services: JobRunner::none(),
         skew: Skew::default(),
         version: 1,
+        policies: Default::default(),
     }
 }
 

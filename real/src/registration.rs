@@ -81,7 +81,7 @@ impl<P: Subject> Registration<P> {
         Self { jobs, ..self }
     }
 
-    /// Adds views to the page of a cloud: see [`HttpServer::start_with_views`](seedbed_transport::http::HttpServer::start_with_views).
+    /// Adds views to the page of a cloud: see [`HttpServer::start_extended`](seedbed_transport::http::HttpServer::start_extended).
     #[must_use]
     pub fn views(self, script: &'static str) -> Self {
         Self { views: script, ..self }
@@ -285,7 +285,7 @@ impl<P: Subject> Entry for registration::Registration<P> {
         node: NodeId,
         messages: Option<&mut Messages>,
     ) -> Result<Vec<ReplayReport>, RecordingError> {
-        recording::replay_with_policies::<P>(
+        recording::replay::<P>(
             dir,
             node,
             |about| Ok(recorded::configured(&*self.description, about, None)?.0),

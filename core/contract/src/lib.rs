@@ -128,10 +128,3 @@ pub use seedbed_history as history;
 pub use seedbed_settings::{
     Duration, Time, choice, distribution, import, settings, table, variants, written,
 };
-
-// The helpers of those macros keep their released paths.
-#[doc(hidden)]
-pub use seedbed_settings::{
-    __about, __default, __describe, __line, __name, __optional, __put, __setting, __shape, __take,
-    __wrong_field,
-};

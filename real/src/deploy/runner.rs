@@ -109,8 +109,8 @@ impl Runner {
                 foundation;
             let setup = Setup::new(me, config);
             let is_of_scenario = members.is_none();
-            let setup = Setup { members, limits, services, version, ..setup };
-            let handle = host::start_with_policies(setup, &policies, link, opened, (observer, recorder));
+            let setup = Setup { members, limits, services, version, policies, ..setup };
+            let handle = host::start(setup, link, opened, (observer, recorder));
             if let Some(lines) = P::declarations().log_lines {
                 tokio::spawn(log_lines(handle.clone(), lines, log));
             }

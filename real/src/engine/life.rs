@@ -89,6 +89,7 @@ impl<P: Subject> Lives<P> {
                 self.on_failure.clone(),
             ),
             skew,
+            policies: self.policies.clone(),
             ..Setup::new(node, self.config.clone())
         };
         let seed = self.keys.roll(Purpose::Disk).at(u64::from(node.0), u64::from(number));
@@ -110,7 +111,6 @@ impl<P: Subject> Lives<P> {
             peers,
         };
         let (network, record) = (self.network.clone(), self.record.clone());
-        let policies = self.policies.clone();
         let future = async move {
             let tell = |life, event| {
                 // The run may be over.
@@ -126,7 +126,7 @@ impl<P: Subject> Lives<P> {
                 Ok(recorder) => (Watcher::new(node, life, news.clone(), network), recorder),
                 Err(error) => return tell(life, Event::NotBegun(BeginError::Machine(error.to_string()))),
             };
-            let handle = host::start_with_policies(setup, &policies, link, opened, watch);
+            let handle = host::start(setup, link, opened, watch);
             tell(life, Event::Begun(handle.clone(), faults));
             let end = handle.ended().await;
             tell(life, Event::Ended(end));

@@ -286,12 +286,6 @@ impl Network {
         self.meter.as_deref_mut()
     }
 
-    /// Replaces the link from one node to another, in this direction only.
-    #[must_use]
-    pub fn with_exception(self, from: NodeId, to: NodeId, link: Link) -> Self {
-        self.with_exceptions([(from, to)], link)
-    }
-
     /// Replaces the links between these pairs of nodes, from the first to the second node, by copies of
     /// `link`. Many links of the same kind are cheap, but each call adds a kind.
     #[must_use]

@@ -96,7 +96,10 @@ async fn files_come_back_as_they_were_stored_even_after_a_restart() {
     assert!(performed >= 6, "{performed}");
     for node in (0..NODES).map(NodeId) {
         let configure = |about: &About| Chunks::config(&parameters(), about.nodes);
-        for life in replay::<Chunks>(&scratch.path().join("recordings"), node, configure).unwrap() {
+        for life in
+            replay::<Chunks>(&scratch.path().join("recordings"), node, configure, &Default::default(), None)
+                .unwrap()
+        {
             assert!(life.is_identical() && !life.is_torn, "{node}: {life:?}");
         }
     }

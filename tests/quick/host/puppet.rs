@@ -128,6 +128,7 @@ pub(crate) fn setup() -> Setup<Puppet> {
         services: JobRunner::none(),
         skew: Skew::default(),
         version: 1,
+        policies: Default::default(),
     }
 }
 

@@ -38,10 +38,11 @@ async fn recorded_lives_are_lived_again_to_the_last_effect() {
     let mut lives = 0;
     for node in (0..3).map(NodeId) {
         assert_eq!(about(scratch.path(), node).unwrap(), raft());
-        for (number, replayed) in replay::<Raft>(scratch.path(), node, configured(Parameters::default()))
-            .unwrap()
-            .iter()
-            .enumerate()
+        for (number, replayed) in
+            replay::<Raft>(scratch.path(), node, configured(Parameters::default()), &Default::default(), None)
+                .unwrap()
+                .iter()
+                .enumerate()
         {
             assert_eq!(replayed.life, Life(number as u32));
             assert!(replayed.is_identical() && !replayed.is_torn, "{replayed:?}");
@@ -57,7 +58,8 @@ async fn another_configuration_makes_a_difference_at_a_step_that_is_named() {
     let scratch = Scratch::new("difference");
     record(scratch.path()).await;
     let slower = Parameters { timeout_max: Duration::from_secs(9), ..Parameters::default() };
-    let replayed = replay::<Raft>(scratch.path(), NodeId(0), configured(slower)).unwrap();
+    let replayed =
+        replay::<Raft>(scratch.path(), NodeId(0), configured(slower), &Default::default(), None).unwrap();
     match &replayed[0].verdict {
         Verdict::Differs(difference) => {
             assert_eq!(difference.step, 0);
@@ -77,7 +79,7 @@ fn recorder(scratch: &Scratch, shelf_life: u32) -> Recorder {
 }
 
 fn replayed(dir: &Path) -> Result<Vec<seedbed_transport::recording::ReplayReport>, RecordingError> {
-    replay::<Puppet>(dir, ME, |_| Ok(()))
+    replay::<Puppet>(dir, ME, |_| Ok(()), &Default::default(), None)
 }
 
 #[tokio::test]
@@ -150,9 +152,11 @@ async fn a_later_version_replays_a_recording_if_it_has_the_same_effects() {
     let node = start(setup(), net.join(ME), shelf.open(), recorder(&scratch, 0));
     soon(node.command(vec![Act::Reply(7)])).await.unwrap();
     soon(node.stop()).await;
-    let same = replay::<Successor>(scratch.path(), ME, |_| Ok(7)).unwrap();
+    let same = replay::<Successor>(scratch.path(), ME, |_| Ok(7), &Default::default(), None).unwrap();
     assert_eq!(same[0].verdict, Verdict::Identical);
-    let refusal = replay::<Successor>(scratch.path(), ME, |_| Ok(8)).unwrap_err().to_string();
+    let refusal = replay::<Successor>(scratch.path(), ME, |_| Ok(8), &Default::default(), None)
+        .unwrap_err()
+        .to_string();
     assert!(refusal.contains("recorded with version 1"), "{refusal}");
 }
 
@@ -302,6 +306,8 @@ async fn a_key_is_drawn_anew_for_each_life_and_recorded() {
     let head =
         |life| std::fs::read(scratch.path().join(format!("node-0.life-{life}.rec"))).unwrap()[8..80].to_vec();
     assert_ne!(head(0), head(1));
-    let replayed = replay::<Raft>(scratch.path(), ME, configured(Parameters::default())).unwrap();
+    let replayed =
+        replay::<Raft>(scratch.path(), ME, configured(Parameters::default()), &Default::default(), None)
+            .unwrap();
     assert!(replayed.len() == 2 && replayed.iter().all(|life| life.is_identical()));
 }

@@ -23,7 +23,7 @@ fn a_readmission_of_version_4_replays_to_equal_effects() {
     };
     let configure = |about: &About| Replica::config(&parameters, about.nodes);
     for (node, steps) in [(0, &[58, 103, 90][..]), (1, &[43, 101, 101]), (2, &[52, 112])] {
-        let lives = replay::<Replica>(&folder, NodeId(node), configure).unwrap();
+        let lives = replay::<Replica>(&folder, NodeId(node), configure, &Default::default(), None).unwrap();
         assert_eq!(lives.iter().map(|life| life.same).collect::<Vec<_>>(), steps, "n{node}: {lives:?}");
     }
 }

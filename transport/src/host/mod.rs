@@ -25,7 +25,7 @@ pub(crate) use effects::SEND_INDEX_BITS;
 pub(crate) use handle::DeliveryError;
 pub use handle::{CommandError, ExitReason, Handle, LifeHandle};
 pub use jobs::{JobRunner, Service};
-pub use setup::{Setup, encoded_start_record, start, start_with_policies};
+pub use setup::{Setup, encoded_start_record, start};
 
 use std::collections::VecDeque;
 
@@ -129,6 +129,3 @@ pub struct Moment {
     /// For a received message, the life of its sender, and its number among the messages of that life.
     pub origin: Option<(Life, u64)>,
 }
-
-/// The older name of [`JobRunner`].
-pub type Services<P> = JobRunner<P>;

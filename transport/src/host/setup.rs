@@ -41,6 +41,8 @@ pub struct Setup<P: Protocol> {
     pub skew: Skew,
     /// The version of the protocol that all members read.
     pub version: u16,
+    /// The custom policies of the node: see [`Protocol::equip`].
+    pub policies: Policies,
 }
 
 impl<P: Subject> Setup<P> {
@@ -48,7 +50,17 @@ impl<P: Subject> Setup<P> {
     #[must_use]
     pub fn new(me: NodeId, config: Arc<P::Config>) -> Self {
         let (limits, services, skew) = (Limits::default(), JobRunner::registered(), Skew::default());
-        Self { me, config, members: None, limits, key: None, services, skew, version: P::VERSION }
+        Self {
+            me,
+            config,
+            members: None,
+            limits,
+            key: None,
+            services,
+            skew,
+            version: P::VERSION,
+            policies: Policies::default(),
+        }
     }
 }
 
@@ -69,31 +81,13 @@ pub fn start<P: Protocol>(
     opened: OpenedStore<impl Store>,
     watch: impl Watch<P>,
 ) -> Handle<P> {
-    start_with_policies(setup, &Policies::default(), link, opened, watch)
-}
-
-/// Like [`start`], for a node with custom policies: see [`Protocol::equip`].
-pub fn start_with_policies<P: Protocol>(
-    setup: Setup<P>,
-    policies: &Policies,
-    link: impl Link,
-    opened: OpenedStore<impl Store>,
-    watch: impl Watch<P>,
-) -> Handle<P> {
     let OpenedStore { store, log, life } = opened;
-    start_boxed(
-        setup,
-        policies,
-        Box::new(link),
-        OpenedStore { store: Box::new(store), log, life },
-        Box::new(watch),
-    )
+    start_boxed(setup, Box::new(link), OpenedStore { store: Box::new(store), log, life }, Box::new(watch))
 }
 
 /// Starts a life with a boxed link, store and observer, so that this code is compiled only once for each protocol.
 fn start_boxed<P: Protocol>(
     setup: Setup<P>,
-    policies: &Policies,
     link: Box<dyn Link>,
     opened: OpenedStore<Box<dyn Store>>,
     watch: Box<dyn Watch<P>>,
@@ -109,7 +103,7 @@ fn start_boxed<P: Protocol>(
         setup.limits.command.into(),
         Arc::clone(&setup.config),
     );
-    match build_node(setup, policies, link, opened, watch, inbox, handle.life()) {
+    match build_node(setup, link, opened, watch, inbox, handle.life()) {
         Err(end) => drop(ended.send(Some(end))),
         Ok((node, log, closed)) => {
             handle.set_abort_handle(spawn_node_task(Box::pin(node.run(log)), closed, ended))
@@ -145,14 +139,13 @@ type PreparedNode<P> = (Node<P>, Vec<<P as Protocol>::Record>, oneshot::Receiver
 
 fn build_node<P: Protocol>(
     setup: Setup<P>,
-    policies: &Policies,
     link: Box<dyn Link>,
     opened: OpenedStore<Box<dyn Store>>,
     mut watch: Box<dyn Watch<P>>,
     inbox: Inbox<P>,
     handle: &LifeHandle,
 ) -> Result<PreparedNode<P>, ExitReason> {
-    let Setup { me, config, members, limits, key, services, skew, version } = setup;
+    let Setup { me, config, members, limits, key, services, skew, version, policies } = setup;
     let OpenedStore { store, log, life } = opened;
     // Each record's bytes are freed once it is decoded, so that a long log takes no more memory than necessary.
     let log = log

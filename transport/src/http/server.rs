@@ -88,25 +88,15 @@ impl HttpServer {
     /// # Errors
     /// If it cannot listen there, or must not without a token.
     pub async fn start(settings: Settings, node: Arc<dyn Node>) -> Result<Self, HttpServerError> {
-        Self::start_with_views(settings, node, &[]).await
+        Self::start_extended(settings, node, &[], &mut |_| None).await
     }
 
-    /// The same, with scripts that add the views of services to the page. `page/views.js` in this crate describes them.
+    /// The same, with what `extend` adds to the API, and with scripts that add the views of services to the page. `page/views.js` in
+    /// this crate describes them.
     ///
     /// # Errors
     /// The same as for [`start`](Self::start).
-    pub async fn start_with_views(
-        settings: Settings,
-        node: Arc<dyn Node>,
-        views: &[&str],
-    ) -> Result<Self, HttpServerError> {
-        Self::start_extended(settings, node, views, &mut |_| None).await
-    }
-
-    /// The same, with what `extend` adds to the API.
-    ///
-    /// # Errors
-    /// The same as for [`start`](Self::start).
+    #[doc(hidden)]
     pub async fn start_extended(
         settings: Settings,
         node: Arc<dyn Node>,

@@ -29,7 +29,6 @@ pub use roster::{ADDRESS_MAX, Changes, KEYS_MAX, MEMBERS_MAX, Member, Roster, Ro
 pub use roster_service::{Node, RosterService, RosterServiceError, SETTINGS_MAX, remember};
 pub use statement::{FIRST_JOINED, SignedStatement, Statement, StatementError, node_for};
 pub use tls::{
-    ALPN_API, ALPN_JOIN, ALPN_PEER, ALPN_ROSTER, Trust, client_config, dialling, nobody, peer_key,
-    server_config, serving,
+    ALPN_API, ALPN_JOIN, ALPN_PEER, ALPN_ROSTER, Trust, client_config, dialling, nobody, peer_key, serving,
 };
 pub use token::{CLUSTER_MAX, Grant, LIFETIME_MAX, Token, TokenId, TokenParseError};

@@ -72,15 +72,8 @@ impl Trust {
     }
 }
 
-/// For connections from members: any key of theirs will do.
-///
-/// # Errors
-/// If the TLS library refuses the key; it has no reason to.
-pub fn server_config(key: &SecretKey, roster: &Roster) -> Result<Arc<ServerConfig>, Error> {
-    serving_members(key, roster, Arc::default())
-}
-
-/// The same for one connection, which notes in `shown` the key that the caller shows. TLS forgets a key that it has refused.
+/// For one connection from a member: any key of theirs will do. Notes in `shown` the key that the caller shows, because TLS forgets a
+/// key that it has refused.
 pub(super) fn serving_members(
     key: &SecretKey,
     roster: &Roster,
@@ -95,7 +88,7 @@ pub(super) fn serving_members(
 /// made, so that the configuration can be kept.
 ///
 /// # Errors
-/// As [`server_config`].
+/// If the TLS library refuses the key; it has no reason to.
 pub fn client_config(key: &SecretKey, roster: &Roster, to: NodeId) -> Result<Arc<ClientConfig>, Error> {
     dialling(key, Trust::Member(roster.clone(), to), ALPN_PEER)
 }
@@ -103,7 +96,7 @@ pub fn client_config(key: &SecretKey, roster: &Roster, to: NodeId) -> Result<Arc
 /// For connections that bring in one of these protocols, from those whom `trust` covers.
 ///
 /// # Errors
-/// As [`server_config`].
+/// If the TLS library refuses the key; it has no reason to.
 pub fn serving(key: &SecretKey, trust: Trust, alpn: &[&[u8]]) -> Result<Arc<ServerConfig>, Error> {
     serving_except(key, trust, None, alpn)
 }
@@ -142,7 +135,7 @@ fn serving_with(
 /// For connections that speak this protocol, to those whom `trust` covers.
 ///
 /// # Errors
-/// As [`server_config`].
+/// If the TLS library refuses the key; it has no reason to.
 pub fn dialling(key: &SecretKey, trust: Trust, alpn: &[u8]) -> Result<Arc<ClientConfig>, Error> {
     #[allow(deprecated, reason = "later versions of rustls prefer a provider that needs more C code")]
     let provider = Arc::new(ring::default_provider());

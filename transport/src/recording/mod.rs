@@ -28,9 +28,5 @@ pub use entry::About;
 pub use matching::{Matched, Messages};
 pub use reader::{RecordingError, about, lives, nodes};
 pub use recorder::{Meter, Recorder};
-pub use replay::{Difference, ReplayReport, Verdict, replay, replay_with, replay_with_policies};
+pub use replay::{Difference, ReplayReport, Verdict, replay};
 pub use timeline::{Recorded, Step, Timeline};
-
-/// A name of version 0.1.0, for programs that use it.
-#[doc(hidden)]
-pub use self::ReplayReport as Replayed;

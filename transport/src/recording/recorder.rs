@@ -7,7 +7,6 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
 use seedbed_contract::{EffectOf, InputOf, Life as LifeNumber, NodeId, Protocol, Time};
 use serde::Serialize;
@@ -41,9 +40,6 @@ pub struct Recorder {
 pub struct Meter(Arc<(AtomicU64, OnceLock<Arc<io::Error>>)>);
 
 impl Recorder {
-    /// A name of version 0.1.0, for programs that use it: steps are in the file after this time, or sooner.
-    #[doc(hidden)]
-    pub const PAUSE: Duration = Duration::from_millis(20);
     /// What may wait to be written, in bytes; a single step may have more.
     pub const WAITING_MAX: usize = 256 << 10;
 
@@ -181,13 +177,6 @@ impl Meter {
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.0.0.load(Ordering::Relaxed)
-    }
-
-    /// Always 0: a function of version 0.1.0, for programs that use it.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn waits(&self) -> u64 {
-        0
     }
 
     /// Why the recording ended too soon, if it did. The node continues.

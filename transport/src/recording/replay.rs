@@ -89,36 +89,11 @@ impl ReplayReport {
 }
 
 /// Lives all recorded lives of a node again, each to its end or to the first difference. `configure` makes
-/// the configuration from what a recording is about.
+/// the configuration from what a recording is about. `messages` notes what the node has sent and received.
 ///
 /// # Errors
 /// If there is no recording of the node, or one cannot be used, or all are of other versions of the protocol.
 pub fn replay<P: Protocol>(
-    dir: &Path,
-    node: NodeId,
-    configure: impl Fn(&About) -> Result<P::Config, String>,
-) -> Result<Vec<ReplayReport>, RecordingError> {
-    replay_with::<P>(dir, node, configure, None)
-}
-
-/// The same as [`replay`], and notes what the node has sent and received.
-///
-/// # Errors
-/// The same as for [`replay`].
-pub fn replay_with<P: Protocol>(
-    dir: &Path,
-    node: NodeId,
-    configure: impl Fn(&About) -> Result<P::Config, String>,
-    messages: Option<&mut Messages>,
-) -> Result<Vec<ReplayReport>, RecordingError> {
-    replay_with_policies::<P>(dir, node, configure, &Policies::default(), messages)
-}
-
-/// The same as [`replay_with`], for a node with custom policies.
-///
-/// # Errors
-/// The same as for [`replay`].
-pub fn replay_with_policies<P: Protocol>(
     dir: &Path,
     node: NodeId,
     configure: impl Fn(&About) -> Result<P::Config, String>,

@@ -19,5 +19,4 @@ mod state;
 mod stored;
 
 pub use routes::resources;
-pub use seedbed_real::deploy::ProxyError as CacheError;
 pub use server::CacheServer;

@@ -11,6 +11,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use seedbed_contract::NodeId;
 use seedbed_core_cache::Cache;
+use seedbed_real::deploy::ProxyError;
 use seedbed_transport::background_errors::{note_accept_error, note_socket_option};
 use seedbed_transport::http::{ApiState, HostedNode, HttpLimits, Token, WriteTimeout};
 use seedbed_transport::open_files::raise_file_limit;
@@ -18,7 +19,6 @@ use tokio::net::{TcpListener, TcpSocket};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::Semaphore;
 
-use super::CacheError;
 use super::edge::Edge;
 use super::origin::Origin;
 
@@ -40,13 +40,13 @@ impl CacheServer {
     ///
     /// # Errors
     /// If the origin is invalid, or the address cannot be used.
-    pub fn start(services: &[HostedNode], token: Option<Token>) -> Result<Option<Self>, CacheError> {
+    pub fn start(services: &[HostedNode], token: Option<Token>) -> Result<Option<Self>, ProxyError> {
         let Some(api) = services.iter().find_map(HostedNode::handle::<Cache>).map(ApiState::internal) else {
             return Ok(None);
         };
         let (me, parameters) = (services[0].about.node, &api.config().parameters);
         let files = services.iter().find_map(HostedNode::handle).map(ApiState::internal);
-        let origin = Origin::new(parameters, files, token).map_err(CacheError::Origin)?;
+        let origin = Origin::new(parameters, files, token).map_err(ProxyError::Origin)?;
         let listener = listen(parameters.listen.parse().map_err(io::Error::other)?, me)?.into_std()?;
         let address = listener.local_addr()?;
         let runtime = Builder::new_multi_thread().thread_name("cache").enable_all().build()?;

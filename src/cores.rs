@@ -51,8 +51,8 @@ pub mod cache {
 /// A Raft log for any state machine, alone or embedded in a protocol.
 pub mod replication {
     pub use seedbed_core_log::{
-        CONDITIONS, Command, CommandOf, Config, Embedded, EmbedsLog, Group, LogProbe, METRICS,
-        MachineSubject, Message, MessageOf, Notice, Outcome, PROMISES, Parameters, ROLES, Record, Refusal,
-        Stepped, Timer,
+        CONDITIONS, Command, CommandOf, Config, Embedded, EmbedsLog, Group, GroupStatus, LogProbe, METRICS,
+        MachineSubject, Message, MessageOf, Notice, Origin, Outcome, PROMISES, Parameters, ROLES, Record,
+        Refusal, Stepped, Timer,
     };
 }

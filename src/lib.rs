@@ -59,7 +59,13 @@ pub use seedbed_framework::{
 };
 pub use seedbed_library::{Library, check_library, library, opaque};
 #[cfg(all(feature = "real", unix))]
-pub use seedbed_system_log::{hook::LogAccess, voters::Replicated};
+pub use seedbed_system_log::hook::LogAccess;
+
+/// Lets a cloud change the members of a protocol that embeds a log.
+#[cfg(all(feature = "real", unix))]
+pub mod voters {
+    pub use seedbed_system_log::voters::{Change, Replicated, command, status};
+}
 
 /// Real nodes: their HTTP API, their jobs, and the functions of a cloud.
 #[cfg(all(feature = "real", unix))]

@@ -39,8 +39,14 @@ pub mod scenarios {
 /// The simulator, for programs that drive a world themselves.
 pub mod sim {
     pub use seedbed_sim::{
-        CpuModel, DiskModel, Down, Drop, JobRunner, Loss, MODEL_VERSION, Setup, Watch, World, distribution,
+        CpuModel, CrashPoint, DiskModel, Down, Drop, JobRunner, Loss, MODEL_VERSION, Setup, Tally, Usage,
+        Watch, World, distribution,
     };
+
+    /// The clocks of nodes.
+    pub mod clock {
+        pub use seedbed_sim::clock::Clocks;
+    }
 
     /// What goes wrong.
     pub mod fault {

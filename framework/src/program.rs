@@ -106,12 +106,14 @@ impl Cli {
 
     /// Lets commands read recordings.
     #[must_use]
+    #[doc(hidden)]
     pub fn recordings(self, tools: &'static dyn RecordingTools) -> Self {
         Self { recordings: Some(tools), ..self }
     }
 
     /// Names the subcommands that only a build with the real engine has, so that the program can say so.
     #[must_use]
+    #[doc(hidden)]
     pub fn lacking(self, subcommands: &'static [&'static str]) -> Self {
         Self { lacking: subcommands, ..self }
     }
@@ -124,12 +126,14 @@ impl Cli {
 
     /// The heading of the subcommand with this name.
     #[must_use]
+    #[doc(hidden)]
     pub fn heading_of(&self, name: &str) -> Option<Heading> {
         self.group_of(name).map(|group| group.heading)
     }
 
     /// The description of all arguments, from which come the parser, the help and the completions.
     #[must_use]
+    #[doc(hidden)]
     pub fn arguments(&self) -> Command {
         let command =
             self.groups.iter().fold(Command::new("seedbed"), |command, group| (group.add_to)(command));

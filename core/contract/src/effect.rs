@@ -1,6 +1,6 @@
 //! The effects of a node: everything that a step can ask for.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::{Blob, BlobId, CommandId, Duration, NodeId, Protocol, Tag};
 
@@ -12,7 +12,7 @@ use super::{Blob, BlobId, CommandId, Duration, NodeId, Protocol, Tag};
 ///
 /// The type parameters are the protocol's message, timer, reply, record, notice and job: see [`EffectOf`].
 // Recordings hold fingerprints of encoded effects, so variants are only appended.
-#[derive(Clone, Debug, Eq, Hash, PartialEq, Serialize)]
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[non_exhaustive]
 pub enum Effect<M, T, A, R, N, J> {
     /// Sends a message, and perhaps a blob attached.

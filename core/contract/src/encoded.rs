@@ -1,4 +1,4 @@
-//! Values that a node keeps in their encoded form, to save memory.
+//! The errors of postcard, and values that a node keeps in their encoded form to save memory.
 
 use serde::ser::{Error, SerializeTuple};
 use serde::{Serialize, Serializer};
@@ -7,6 +7,28 @@ use serde::{Serialize, Serializer};
 pub type EncodeError = postcard::SerializerError<std::convert::Infallible, std::convert::Infallible>;
 /// Why postcard cannot decode a slice.
 pub type DecodeError = postcard::DeserializerError<postcard::UnexpectedEnd, std::convert::Infallible>;
+
+/// Puts the error into words. Postcard itself only names its variant.
+#[must_use]
+pub const fn why_not_encoded(error: &EncodeError) -> &'static str {
+    match error {
+        EncodeError::SeqLengthUnknown => "a sequence or map has no known length, as with `#[serde(flatten)]`",
+        _ => "its `Serialize` has failed",
+    }
+}
+
+/// The same for decoding.
+#[must_use]
+pub const fn why_not_decoded(error: &DecodeError) -> &'static str {
+    match error {
+        DecodeError::UnsupportedDeserAny
+        | DecodeError::UnsupportedDeserIdent
+        | DecodeError::UnsupportedDeserIgnoredAny => {
+            "the type needs a format that describes itself, as with `#[serde(untagged)]`"
+        }
+        _ => "the bytes do not fit the type",
+    }
+}
 
 /// Bytes that postcard has made of some values. Postcard encodes this as it would encode those values, so digests and sizes do not
 /// change. Formats for people refuse it.

@@ -35,6 +35,7 @@ pub mod encoded;
 mod faults;
 #[doc(hidden)]
 pub mod footprint;
+#[doc(hidden)]
 pub mod frame;
 mod gantt;
 #[doc(hidden)]

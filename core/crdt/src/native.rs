@@ -4,6 +4,7 @@ use std::fmt::Debug;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
+use seedbed_contract::encoded::{why_not_decoded, why_not_encoded};
 use seedbed_contract::policy::instance::call_user;
 use seedbed_contract::{Dice, Metric, Turn};
 use serde::de::DeserializeOwned;
@@ -42,9 +43,10 @@ impl<C: Crdt> Native<C> {
 
     /// What does not survive its encoding would be lost at the next step.
     fn encode_whole(state: &C) -> Vec<u8> {
-        let bytes = encode(state)
-            .unwrap_or_else(|error| panic!("the state {} cannot be encoded: {error}", shown(state)));
-        let back = postcard::from_bytes::<C>(&bytes);
+        let bytes = encode(state).unwrap_or_else(|error| {
+            panic!("the state {} cannot be encoded: {}", shown(state), why_not_encoded(&error))
+        });
+        let back = postcard::from_bytes::<C>(&bytes).map_err(|error| why_not_decoded(&error));
         assert!(
             back.as_ref() == Ok(state),
             "the state {} does not survive its encoding, which gives {}",

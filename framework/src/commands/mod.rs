@@ -5,7 +5,9 @@ mod check;
 pub mod columns;
 mod completions;
 mod diff;
+#[doc(hidden)]
 pub mod folder;
+#[doc(hidden)]
 pub mod hunt;
 mod interrupt;
 mod judge;
@@ -14,6 +16,7 @@ mod list;
 pub mod machines;
 mod merge;
 mod new;
+#[doc(hidden)]
 pub mod progress;
 #[doc(hidden)]
 pub mod repeated;
@@ -22,6 +25,7 @@ mod report;
 mod result_files;
 mod results;
 mod reuse;
+#[doc(hidden)]
 pub mod run;
 mod schema;
 mod shard;
@@ -85,6 +89,7 @@ impl Heading {
 }
 
 /// How commands read folders of recordings. The real engine brings this.
+#[doc(hidden)]
 pub trait RecordingTools: Sync {
     /// Replays one node, or all that have recordings in or below the folder, and prints what it finds.
     ///
@@ -192,6 +197,7 @@ pub type Done = anyhow::Result<Verdict>;
 
 /// The assignments of `--set`, and the one that `--strict` stands for.
 #[must_use]
+#[doc(hidden)]
 pub fn with_strict(sets: &[(String, String)], is_strict: bool) -> Vec<(String, String)> {
     sets.iter().cloned().chain(is_strict.then(|| ("strict".into(), "true".into()))).collect()
 }
@@ -222,6 +228,7 @@ fn scenarios(files: &[PathBuf]) -> impl Iterator<Item = &PathBuf> {
 ///
 /// # Errors
 /// If the key or the sign is missing.
+#[doc(hidden)]
 pub fn assignment(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((key, value)) if !key.trim().is_empty() => Ok((key.trim().into(), value.trim().into())),
@@ -253,6 +260,7 @@ pub fn program() -> String {
 
 /// Results for standard output: on a terminal the tick of a check is green and its cross red.
 #[must_use]
+#[doc(hidden)]
 pub fn marked(text: &str) -> String {
     let mark = |line: &str| match line.chars().next() {
         Some(tick @ '\u{2713}') => line.replacen(tick, &console::style(tick).green().to_string(), 1),

@@ -4,6 +4,7 @@ mod ask;
 mod backoff;
 mod backup;
 mod calibrate;
+#[doc(hidden)]
 pub mod client;
 mod down;
 mod events;
@@ -11,11 +12,15 @@ mod git;
 mod join;
 mod key;
 mod node;
+#[doc(hidden)]
 pub mod nodes;
 mod recorded;
 #[doc(hidden)]
+#[doc(hidden)]
 pub mod service_names;
+#[doc(hidden)]
 pub mod sse;
+#[doc(hidden)]
 pub mod status;
 mod tls;
 mod token;

@@ -17,11 +17,6 @@ const COLUMN_GAP: usize = 3;
 const ROWS_MAX: usize = 45;
 const LABEL_PREFIX: &str = "label prefix";
 
-/// Labels of earlier versions did not name the experiment. The first file in a document that has one defines it.
-const OLD_LABELS: &str = r"\providecommand\seedbedlabel[1]{\ifcsname seedbed:#1\endcsname\else
-  \expandafter\gdef\csname seedbed:#1\endcsname{}\label{#1}\fi}%
-";
-
 /// LaTeX itself notices a clash only in its next pass, and does not know the remedy. Beamer reads a frame once for each of its slides.
 const CLASHES: &str = r"\providecommand\seedbedonce[1]{\ifcsname beamer@slideinframe\endcsname\else\ifcsname seedbed@\detokenize{#1}\endcsname
   \PackageWarningNoLine{seedbed}{The label \detokenize{#1} is used twice. Give each folder its own with --label-prefix}\fi\fi
@@ -72,13 +67,13 @@ impl Latex {
 
     /// `tables.tex`.
     pub(crate) fn all_tables(&self, tables: &[NamedGrid<'_>]) -> String {
-        let floats: String = tables.iter().map(|table| self.table_floats(table, true)).collect();
-        self.file("tables.tex", "booktabs", OLD_LABELS, &floats)
+        let floats: String = tables.iter().map(|table| self.table_floats(table)).collect();
+        self.file("tables.tex", "booktabs", "", &floats)
     }
 
     /// A file with one table.
     pub(crate) fn table(&self, file: &str, table: &NamedGrid<'_>) -> String {
-        self.file(file, "booktabs", "", &self.table_floats(table, false))
+        self.file(file, "booktabs", "", &self.table_floats(table))
     }
 
     /// Each chart as a float, with the text that its PDF leaves out. `way` leads from the file to the result folder.
@@ -155,7 +150,7 @@ impl Latex {
         format!("\\label{{{label}{suffix}}}\\seedbedonce{{{label}{suffix}}}")
     }
 
-    fn table_floats(&self, NamedGrid { grid, name, label }: &NamedGrid<'_>, has_old_labels: bool) -> String {
+    fn table_floats(&self, NamedGrid { grid, name, label }: &NamedGrid<'_>) -> String {
         let mut grid = (*grid).clone().limited(ROWS_MAX, "the CSV files");
         grid.header.iter_mut().take(grid.keys).for_each(|key| *key = key_in_words(key));
         let parts = parts(&grid);
@@ -167,14 +162,7 @@ impl Latex {
                 _ => format!("{} ({number} of {count})", grid.title),
             };
             let suffix = format!("-{number}");
-            let mut labels = self.label("tab", name, label, if number == 1 { "" } else { &suffix });
-            if has_old_labels && label.is_empty() {
-                labels += &format!(
-                    "\\seedbedlabel{{tab:{}{}}}",
-                    plain(name),
-                    if count == 1 { "" } else { &suffix }
-                );
-            }
+            let labels = self.label("tab", name, label, if number == 1 { "" } else { &suffix });
             floats +=
                 &format!("\n{}", float(part, &format!("{}{}", self.preview_mark(), text(&title)), &labels));
         }
@@ -287,7 +275,6 @@ mod tests {
             [("results", ""), ("x", "tab:mine")].map(|(name, label)| NamedGrid { grid: &grid, name, label });
         let latex = Latex::new(&experiment).all_tables(&tables);
         assert!(latex.contains("\\caption{50\\% of a\\(|\\)b}\\label{tab:raft-fig16-results}"), "{latex}");
-        assert!(latex.contains("\\seedbedlabel{tab:results}"), "{latex}");
         assert!(latex.contains("ring \\& co & 4 \\\\"), "{latex}");
         assert!(latex.contains("\\label{tab:mine}"), "{latex}");
         experiment.about.extend(label_prefix_row("wan"));

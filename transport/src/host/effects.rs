@@ -1,5 +1,6 @@
 //! Applies the effects of a step in order. Messages and replies that depend on writes wait until those are durable.
 
+use seedbed_contract::encoded::why_not_encoded;
 use seedbed_contract::frame::{self, Header};
 use seedbed_contract::{Blob, CommandId, Data, Effect, Lane, NodeId, Protocol, Tag, Wire};
 
@@ -201,5 +202,5 @@ const RECORD_CAPACITY: usize = 512;
 /// If it cannot be encoded: the protocol's type is wrong, and the life ends before anything is promised.
 fn encode_record(record: &impl Data) -> Vec<u8> {
     postcard::serialize_with_flavor(record, Vec::with_capacity(RECORD_CAPACITY))
-        .unwrap_or_else(|error| panic!("a record cannot be encoded: {error}"))
+        .unwrap_or_else(|error| panic!("a record cannot be encoded: {}", why_not_encoded(&error)))
 }

@@ -49,12 +49,17 @@ impl<P: Policy, K: KindOf<P> + ?Sized> Object<K> for Native<P> {
 
     fn save(&self) -> Vec<u8> {
         postcard::to_vec(&self.policy).unwrap_or_else(|error| {
-            panic!("the state of the policy `{}` cannot be encoded: {error}", P::NAME)
+            panic!(
+                "the state of the policy `{}` cannot be encoded: {}",
+                P::NAME,
+                crate::encoded::why_not_encoded(&error)
+            )
         })
     }
 
     fn load(&mut self, bytes: &[u8]) -> Result<(), String> {
-        let (policy, rest) = postcard::take_from_bytes(bytes).map_err(|error| error.to_string())?;
+        let (policy, rest) =
+            postcard::take_from_bytes(bytes).map_err(|error| crate::encoded::why_not_decoded(&error))?;
         if !rest.is_empty() {
             return Err(format!("{} bytes follow the state", rest.len()));
         }

@@ -112,9 +112,23 @@ impl<'a> Keys<'a> {
         self.problems.push(problem.expected(shape.to_string()));
     }
 
+    /// The manual offers `law` for the tag `distribution`. If a table has both, as after a `--set`, the later one counts.
+    fn node_of_tag(&mut self, tag: &'static str) -> Option<&'a Node> {
+        let node = self.node(tag);
+        if tag != "distribution" || self.table.find("law").is_none() {
+            return node;
+        }
+        self.known.push("law");
+        self.table
+            .entries()
+            .iter()
+            .rfind(|entry| entry.key == tag || entry.key == "law")
+            .map(|entry| &entry.node)
+    }
+
     /// Reads the key `tag`, and returns the index of its value in `variants`.
     pub fn tag(&mut self, tag: &'static str, variants: &[&'static str]) -> Option<usize> {
-        let chosen = match self.node(tag) {
+        let chosen = match self.node_of_tag(tag) {
             None => {
                 let problem = Problem::unknown(self.span, "", "", variants.iter().copied());
                 let message = format!("missing key `{tag}`");

@@ -120,7 +120,16 @@ impl Serialize for WithCall<'_> {
 
 impl Carried for AssignedCopy {
     fn to_carrier(&self) -> Option<Self> {
-        let argument = postcard::to_vec(&WithCall(self.terms.as_ref()?, &self.call));
+        // A worker of release 0.2.5 unwraps any call of this module, once. So a user's call of it needs a wrapper of the hub's.
+        let has_module_of_terms = matches!(
+            *self.call,
+            Call::Service(ServiceCall { service: Service::Wasm, module: Some(TERMS_MODULE), .. })
+        );
+        let argument = match &self.terms {
+            Some(terms) => postcard::to_vec(&WithCall(terms, &self.call)),
+            None if has_module_of_terms => postcard::to_vec(&WithCall(&Terms::default(), &self.call)),
+            None => return None,
+        };
         let argument = argument.expect("a call has an encoding").into();
         let call = Arc::new(Call::Service(ServiceCall {
             module: Some(TERMS_MODULE),
@@ -141,7 +150,7 @@ impl Carried for AssignedCopy {
             && let Ok(((terms, call), rest)) = postcard::take_from_bytes(argument)
         {
             let terms = Terms { upload: postcard::from_bytes(rest).unwrap_or_default(), ..terms };
-            return Self { call, terms: Some(Box::new(terms)), ..self };
+            return Self { call, terms: (terms != Terms::default()).then(|| Box::new(terms)), ..self };
         }
         self
     }
@@ -333,6 +342,27 @@ mod tests {
         let forged = ServiceCall { service: Service::Wasm, ..wrapper.clone() };
         assert_eq!(forged.flaw(), None);
         let copy = AssignedCopy { call: Arc::new(Call::Service(forged)), ..carrier };
+        // What a worker of release 0.2.5 finds inside is the user's call, and not the one that the user has wrapped.
+        let sent = copy.to_carrier().expect("a wrapper");
+        assert_eq!(sent.unpack().call, copy.call);
         assert_eq!(postcard::from_bytes(&postcard::to_vec(&copy).unwrap()), Ok(copy));
+    }
+
+    #[test]
+    fn further_profiles_that_are_more_than_inputs_are_kept() {
+        let profiles = vec![crate::hub::Profile { in_workflow: true, ..Default::default() }; 3];
+        let (user, tasks, edges) = (crate::hub::UserId(0), Vec::new(), Vec::new());
+        let written = Command::SubmitProfiled {
+            user,
+            tasks,
+            edges,
+            profiles: profiles.clone(),
+            inputs: None,
+            wait: false,
+        };
+        let bytes = postcard::to_vec(&written).unwrap();
+        let read: Command = postcard::from_bytes(&bytes).unwrap();
+        assert_eq!(postcard::to_vec(&read).unwrap(), bytes);
+        assert!(matches!(read, Command::SubmitProfiled { profiles: kept, .. } if kept == profiles));
     }
 }

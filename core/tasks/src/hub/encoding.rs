@@ -12,6 +12,8 @@
 //! | the [`EarlierLives`] of a worker | tags of its capacity |
 //! | [`Call::Program`], [`Call::EndOfRun`] | a call of `wasm` without a module, which no hub accepts from a user |
 //!
+//! A carrier that no release writes, such as a rerun's key with two spaces, may be written back in its usual form.
+//!
 //! A new event needs none of this: append it, and log it once the version of the decisions allows.
 
 use std::fmt::Write;
@@ -185,6 +187,10 @@ impl Rerun {
 impl Inputs {
     /// One profile for each task, one whose times are the numbers of the holders, and one with a byte of the files in each time.
     pub(crate) fn append_to(&self, profiles: &[Profile], tasks: usize) -> Vec<Profile> {
+        if profiles.len() > tasks {
+            // `take_from` has left them in place.
+            return profiles.to_vec();
+        }
         let InputHolders { origin, is_from_hub, holders } = &self.holders;
         let as_time = |node: &NodeId| Duration::from_nanos(node.0.into());
         let mut profiles = profiles.to_vec();
@@ -203,21 +209,26 @@ impl Inputs {
         profiles
     }
 
-    /// Removes the profiles after those of the tasks, and reads them.
+    /// Reads the profiles after those of the tasks, and removes them. Those of a hand-written command stay if they hold more than
+    /// inputs, because stored logs were decided with all that they say.
     pub(crate) fn take_from(profiles: &mut Vec<Profile>, tasks: usize) -> Option<Box<Self>> {
-        let mut further = profiles.drain(tasks.min(profiles.len())..);
-        let Profile { estimate, times, spans, .. } = further.next()?;
+        let mut further = profiles.iter().skip(tasks);
+        let &Profile { estimate, ref times, spans, .. } = further.next()?;
         let as_node = |time: Duration| NodeId(time.as_nanos() as u32);
         let holders = InputHolders {
             origin: estimate.map(as_node),
             is_from_hub: spans,
-            holders: times.into_iter().map(as_node).collect(),
+            holders: times.iter().copied().map(as_node).collect(),
         };
         let files = further.next().and_then(|profile| {
             let bytes: Vec<u8> = profile.times.iter().map(|time| time.as_nanos() as u8).collect();
             postcard::from_bytes::<Files>(&bytes).ok()
         });
-        Some(Box::new(Self { holders, files }))
+        let inputs = Self { holders, files };
+        if inputs.append_to(&profiles[..tasks], tasks) == *profiles {
+            profiles.truncate(tasks);
+        }
+        Some(Box::new(inputs))
     }
 }
 

@@ -1,7 +1,6 @@
 //! Scenarios that Seedbed has stored, perhaps in an earlier release: saved findings, and the copies in result folders.
 
-use seedbed_contract::settings::{Node, Span, Table, Value, read};
-use seedbed_sim::distribution::DistributionSpec;
+use seedbed_contract::settings::{Node, Span, Table, Value};
 
 use super::Experiment;
 
@@ -29,29 +28,20 @@ pub(super) fn rename_keys(node: &mut Node, is_stored: bool) {
             if is_stored && let Some(Node { value: Value::Table(work), .. }) = table.find_mut("work") {
                 rename_keys_of_work(work);
             }
-            rename_law(table);
+            // Its `distribution` is a plain key, so the reader of distributions does not see it.
+            if table.find("kind").and_then(Node::text) == Some("churn") {
+                rename(table, "law", "distribution");
+            }
             table.nodes_mut().for_each(|inner| rename_keys(inner, is_stored));
         }
         _ => {}
     }
 }
 
-fn rename_law(table: &mut Table) {
-    if table.find("law").is_none() {
-        return;
-    }
-    let mut renamed = table.clone();
-    rename(&mut renamed, "law", "distribution");
-    // A user's protocol may have a parameter `law` of its own.
-    let is_churn = table.find("kind").and_then(Node::text) == Some("churn");
-    if is_churn || read::<DistributionSpec>(&Node::unwritten(Value::Table(renamed.clone()))).is_ok() {
-        *table = renamed;
-    }
-}
-
 fn rename_keys_of_work(work: &mut Table) {
     let Some(name) = work.find("distribution").or(work.find("law")).and_then(Node::text) else { return };
     let name = name.to_owned();
+    rename(work, "law", "distribution");
     let had_least = work.find("least").is_some();
     for (_, old, new) in OLD_KEYS_OF_WORK.into_iter().filter(|(distribution, ..)| *distribution == name) {
         rename(work, old, new);
@@ -143,13 +133,17 @@ mod tests {
     }
 
     #[test]
-    fn law_is_renamed_only_where_it_names_a_distribution() {
-        for text in [
-            "clocks.skew = { law = 'exponential', mean = '1s' }",
-            "fault = [{ kind = 'churn', law = 'gamma' }]",
-        ] {
-            assert_eq!(renamed(text, false), renamed(&text.replace("law", "distribution"), false));
-        }
+    fn law_means_distribution_also_for_numbers_and_the_later_key_counts() {
+        use seedbed_contract::{RandomNumber, settings::read};
+
+        let number =
+            |text: &str| read::<RandomNumber>(Document::parse("a.toml", text).unwrap().root()).unwrap();
+        let expected = number("distribution = 'exponential'\nmean = 3");
+        assert_eq!(number("law = 'exponential'\nmean = 3"), expected);
+        assert_eq!(number("law = 'normal'\nmean = 3\ndistribution = 'exponential'"), expected);
+        assert_eq!(number("distribution = 'normal'\nmean = 3\nlaw = 'exponential'"), expected);
+        let churn = "fault = [{ kind = 'churn', law = 'gamma' }]";
+        assert_eq!(renamed(churn, false), renamed(&churn.replace("law", "distribution"), false));
         assert!(renamed("params = { law = 'normal' }", true).contains("law"));
     }
 }

@@ -91,7 +91,7 @@ pub(super) struct Tracer {
     pub(super) entries: Vec<Claimed>,
     /// The step that has begun and not ended.
     step: Option<Event>,
-    /// The true kind of its message.
+    /// The label of its message.
     label_of_step: Option<&'static str>,
     /// That of the message that it hears of next.
     next_label: Option<&'static str>,

@@ -32,7 +32,7 @@ settings! {
         pub from: Spanned<u32>;
         /// Its receiver.
         pub to: Spanned<u32>;
-        /// Its variant or true kind, as `seedbed replay --log` prints it. Default: all messages count.
+        /// Its kind, as `seedbed replay --log` prints it. Default: all messages count.
         pub kind: Option<String> = None, in 1..=200;
         /// Its number among those of this kind between the two nodes.
         pub nth: u64 = 1, in 1..=u64::MAX >> 1;

@@ -235,7 +235,7 @@ fn a_log_of_earlier_decisions_is_applied_as_it_was() {
     let rules = rules(&Parameters::default(), Validation::None);
     let mut bench = Bench::with(rules.clone());
     bench.hub = Hub::new(Arc::new(rules.of_early_logs()));
-    bench.apply_unseen(Event::Registered { worker: Identity(1), capacity: capacity(4) });
+    bench.apply_unseen(Event::WorkerJoined { worker: Identity(1), capacity: capacity(4) });
     let wide = |name| Spec { needs: Needs { cores: 3, ..spec(0).needs }, ..spec(name) };
     let (command, user, edges) = (CommandId(1), UserId(0), Vec::new());
     bench.apply_unseen(Event::Submit { command, user, tasks: vec![wide(0), wide(1), spec(2)], edges });

@@ -353,6 +353,17 @@ proptest! {
     }
 
     #[test]
+    fn a_checkpoint_in_one_piece_holds_the_state_of_the_decisions_of_its_time((parameters, validation) in parameters(), deeds in deeds()) {
+        let mut bench = Bench::with(Arc::new(rules(&parameters, validation).for_protocol(7)));
+        for deed in deeds {
+            let event = bench.event(deed);
+            bench.apply_unseen(event);
+        }
+        let stored = bench.hub.state().encode().expect("it encodes");
+        prop_assert_eq!(&State::decode(&stored).expect("it decodes"), bench.hub.state());
+    }
+
+    #[test]
     fn a_worker_never_has_more_than_it_can_hold((parameters, validation) in parameters(), deeds in deeds()) {
         let mut bench = Bench::new(&parameters, validation);
         let mut capacities = OrderedMap::new();

@@ -106,7 +106,7 @@ impl Clock {
 
     /// The world time in which the steady clock advances by `span`, in nanoseconds, rounded up.
     #[must_use]
-    pub fn world_time(&self, span: Duration) -> u64 {
+    pub(crate) fn world_time(&self, span: Duration) -> u64 {
         let rate = (1_000_000_000 + self.drift_ppb) as u128;
         u64::try_from((u128::from(span.as_nanos()) * 1_000_000_000).div_ceil(rate)).unwrap_or(u64::MAX)
     }

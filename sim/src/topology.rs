@@ -22,7 +22,7 @@ use crate::distribution::Reading;
 use crate::table::{Columns, TableError, Unit, excerpt};
 
 /// The largest number of regions in a matrix. The largest network of the Topology Zoo has 754 nodes.
-pub const REGIONS_MAX: usize = 1_024;
+pub(crate) const REGIONS_MAX: usize = 1_024;
 /// The largest number of links in a map.
 pub const LINKS_MAX: usize = 16_384;
 /// The largest size of a text, in bytes.
@@ -30,7 +30,7 @@ pub const TEXT_MAX: usize = 64 << 20;
 /// The greatest length of a region's name, in bytes.
 pub const NAME_MAX: usize = 128;
 /// The longest latency of a cell or link.
-pub const LATENCY_MAX: Duration = Duration::from_secs(86_400);
+pub(crate) const LATENCY_MAX: Duration = Duration::from_secs(86_400);
 
 /// The latencies between regions. They may differ between the two directions.
 #[derive(Clone, Debug, Eq, PartialEq)]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// The upper bounds of the buckets but for the last, in seconds.
-pub const BOUNDS: [f64; 9] = [0.001, 0.0025, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5, 10.0];
+pub(crate) const BOUNDS: [f64; 9] = [0.001, 0.0025, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5, 10.0];
 
 /// A histogram of durations.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]

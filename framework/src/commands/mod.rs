@@ -198,7 +198,7 @@ pub type Done = anyhow::Result<Verdict>;
 /// The assignments of `--set`, and the one that `--strict` stands for.
 #[must_use]
 #[doc(hidden)]
-pub fn with_strict(sets: &[(String, String)], is_strict: bool) -> Vec<(String, String)> {
+pub(crate) fn with_strict(sets: &[(String, String)], is_strict: bool) -> Vec<(String, String)> {
     sets.iter().cloned().chain(is_strict.then(|| ("strict".into(), "true".into()))).collect()
 }
 

@@ -70,7 +70,7 @@ impl Alarm {
     }
 
     /// See [`rang`](Self::rang).
-    pub fn poll_rang(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+    pub(crate) fn poll_rang(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         // Before the look: a ring between the two wakes the task.
         self.shared.waker.register(cx.waker());
         if !self.shared.has_rung.swap(false, Ordering::AcqRel) {

@@ -335,7 +335,7 @@ impl LifeHandle {
     }
 
     /// Turns the injected fault of a full disk on or off.
-    pub fn fill_disk(&self, is_full: bool) {
+    pub(crate) fn fill_disk(&self, is_full: bool) {
         self.send_control(Control::FillDisk(is_full));
     }
 

@@ -23,7 +23,7 @@ pub struct PublicKey(#[serde(with = "base32::text")] pub [u8; 32]);
 impl PublicKey {
     /// Whether whoever holds the secret key has signed this.
     #[must_use]
-    pub fn has_signed(&self, message: &[u8], signature: &[u8]) -> bool {
+    pub(crate) fn has_signed(&self, message: &[u8], signature: &[u8]) -> bool {
         UnparsedPublicKey::new(&ED25519, self.0).verify(message, signature).is_ok()
     }
 }

@@ -81,7 +81,7 @@ impl SignedStatement {
     /// Whether the key that it names has signed it, for this cluster. Whether that key counts is another
     /// question.
     #[must_use]
-    pub fn is_genuine(&self, cluster: &str) -> bool {
+    pub(crate) fn is_genuine(&self, cluster: &str) -> bool {
         self.statement.cluster() == cluster && self.by.has_signed(&self.statement.bytes(), &self.signature)
     }
 }

@@ -168,7 +168,7 @@ impl Peers {
 
     /// The newest version of a protocol that all members can read, according to the hello of any peer.
     #[must_use]
-    pub fn agreed_elsewhere(&self, protocol: u16) -> Option<u16> {
+    pub(crate) fn agreed_elsewhere(&self, protocol: u16) -> Option<u16> {
         let agreed = |peer: &Arc<Peer>| {
             let hello = peer.hello.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
             let service = hello.services.iter().find(|service| service.protocol == protocol);

@@ -79,7 +79,7 @@ pub struct Session<S> {
 
 impl<S> Session<S> {
     /// Creates an unauthenticated session, in which the identity in the peer's hello is trusted.
-    pub fn unproved(stream: S) -> Self {
+    pub(crate) fn unproved(stream: S) -> Self {
         Self { stream, peer: None, lost: Box::pin(future::pending()) }
     }
 }

@@ -88,7 +88,7 @@ impl Task {
 
     /// The number of nodes that the task still needs.
     #[must_use]
-    pub fn wanting(&self) -> usize {
+    pub(crate) fn wanting(&self) -> usize {
         (self.spec.overlap as usize).saturating_sub(self.assignments.len())
     }
 

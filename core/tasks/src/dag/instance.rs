@@ -155,7 +155,7 @@ impl<'a> Instance<'a> {
     /// # Panics
     /// If there is no such processor.
     #[must_use]
-    pub fn communication(&self, data: Bytes, from: usize, to: usize) -> Duration {
+    pub(crate) fn communication(&self, data: Bytes, from: usize, to: usize) -> Duration {
         if from == to {
             return Duration::ZERO;
         }
@@ -203,13 +203,13 @@ impl<'a> Instance<'a> {
 
     /// The mean time that data takes, over all ordered pairs of different processors, scaled.
     #[must_use]
-    pub fn mean_communication(&self, data: Bytes) -> u128 {
+    pub(crate) fn mean_communication(&self, data: Bytes) -> u128 {
         self.sums.time(data)
     }
 
     /// The shortest time that a task takes on any processor.
     #[must_use]
-    pub fn least_cost(&self, task: usize) -> Duration {
+    pub(crate) fn least_cost(&self, task: usize) -> Duration {
         (0..self.processors).map(|processor| self.cost(task, processor)).min().unwrap_or_default()
     }
 

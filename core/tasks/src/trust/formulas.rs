@@ -1,15 +1,14 @@
 //! Formulas of the papers on redundancy and trust, for charts and tests. They use floating-point numbers,
 //! because no decision depends on them; the policies use fixed point.
 //!
-//! In all formulas, `saboteurs` is the share f of saboteurs, `sabotage` the rate s at which each gives wrong
-//! answers, and `phi` = f s the probability that an answer is wrong.
+//! In all formulas, `saboteurs` is the share f of saboteurs, and `phi` the probability that an answer is wrong.
 
 use std::f64::consts::E;
 
 /// The probability that m-first voting accepts a wrong answer, if all saboteurs agree on one (Sarmenta 2001):
 /// sum over j = m..2m-1 of C(2m-1, j) phi^j (1-phi)^(2m-1-j).
 #[must_use]
-pub fn m_first_error(m: u32, phi: f64) -> f64 {
+pub(crate) fn m_first_error(m: u32, phi: f64) -> f64 {
     let Some(votes) = last_vote(m) else { return 0.0 };
     (m..=votes).map(|wrong| choose(votes, wrong) * power(phi, wrong) * power(1.0 - phi, votes - wrong)).sum()
 }
@@ -17,7 +16,7 @@ pub fn m_first_error(m: u32, phi: f64) -> f64 {
 /// The expected number of jobs per task in m-first voting. The vote ends as soon as the right or the wrong
 /// answer has m votes.
 #[must_use]
-pub fn m_first_jobs(m: u32, phi: f64) -> f64 {
+pub(crate) fn m_first_jobs(m: u32, phi: f64) -> f64 {
     let Some(votes) = last_vote(m) else { return 0.0 };
     let ends = |last: u32| {
         let (ways, others) = (choose(last - 1, m - 1), last - m);
@@ -26,20 +25,6 @@ pub fn m_first_jobs(m: u32, phi: f64) -> f64 {
         f64::from(last) * ways * (wrong_wins + right_wins)
     };
     (m..=votes).map(ends).sum()
-}
-
-/// The share of wrong answers after `jobs` jobs of each worker, with spot-checks at the rate `checks` and a
-/// blacklist (Sarmenta 2001): s f (1 - q s)^n / ((1 - f) + f (1 - q s)^n).
-#[must_use]
-pub fn spot_check_error(saboteurs: f64, sabotage: f64, checks: f64, jobs: u32) -> f64 {
-    let left = saboteurs * power(1.0 - checks * sabotage, jobs);
-    sabotage * left / ((1.0 - saboteurs) + left)
-}
-
-/// The upper bound of [`spot_check_error`] over all sabotage rates: f / (1 - f) / (q n e).
-#[must_use]
-pub fn spot_check_error_max(saboteurs: f64, checks: f64, jobs: u32) -> f64 {
-    saboteurs / (1.0 - saboteurs) / (checks * f64::from(jobs) * E)
 }
 
 /// The probability that the answer of a worker is right after it has passed `passed` spot-checks (Sarmenta
@@ -57,8 +42,8 @@ pub fn credibility(saboteurs: f64, passed: u32, is_blacklisting: bool) -> f64 {
 /// The probability that each group of equal answers is the right one, given the credibilities of its workers
 /// (Sarmenta 2001): Pg_a prod over i != a of Pb_i / (prod of all Pb + sum over j of Pg_j prod over i != j of
 /// Pb_i).
-#[must_use]
-pub fn group_credibilities(groups: &[&[f64]]) -> Vec<f64> {
+#[cfg(test)]
+pub(crate) fn group_credibilities(groups: &[&[f64]]) -> Vec<f64> {
     let good: Vec<f64> = groups.iter().map(|group| group.iter().product()).collect();
     let bad: Vec<f64> = groups.iter().map(|group| group.iter().map(|one| 1.0 - one).product()).collect();
     let alone = |a: usize| {
@@ -70,42 +55,17 @@ pub fn group_credibilities(groups: &[&[f64]]) -> Vec<f64> {
     each.into_iter().map(|one| one / all).collect()
 }
 
-/// EigenTrust (Kamvar, Schlosser, Garcia-Molina 2003): `rounds` iterations of t' = (1 - a) C^T t + a p,
-/// starting with t = p. C has max(s, 0) divided by the sum of its row. A peer that trusts no other one trusts
-/// the pre-trusted peers.
-///
-/// `local[i][j]` is the satisfaction of peer i with peer j. `pretrusted` adds up to 1. Missing values in a
-/// short row count as 0.
-#[must_use]
-pub fn eigentrust(local: &[Vec<f64>], pretrusted: &[f64], pull: f64, rounds: u32) -> Vec<f64> {
-    let peers = pretrusted.len();
-    let normal = |i: usize| {
-        let row = local.get(i).map_or(&[][..], Vec::as_slice);
-        let row: Vec<f64> = (0..peers).map(|j| row.get(j).map_or(0.0, |trust| trust.max(0.0))).collect();
-        match row.iter().sum::<f64>() {
-            sum if sum > 0.0 => row.iter().map(|trust| trust / sum).collect(),
-            _ => pretrusted.to_vec(),
-        }
-    };
-    let rows: Vec<Vec<f64>> = (0..peers).map(normal).collect();
-    let next = |trust: Vec<f64>| -> Vec<f64> {
-        let heard = |j: usize| rows.iter().zip(&trust).map(|(row, trust)| row[j] * trust).sum::<f64>();
-        (0..peers).map(|j| (1.0 - pull) * heard(j) + pull * pretrusted[j]).collect()
-    };
-    (0..rounds).fold(pretrusted.to_vec(), |trust, _| next(trust))
-}
-
 /// The beta reputation (r + 1) / (r + s + 2) after `good` right and `bad` wrong answers (Jøsang, Ismail
 /// 2002).
-#[must_use]
-pub fn beta_reputation(good: f64, bad: f64) -> f64 {
+#[cfg(test)]
+pub(crate) fn beta_reputation(good: f64, bad: f64) -> f64 {
     (good + 1.0) / (good + bad + 2.0)
 }
 
 /// The evidence r and s after a list of judgements, oldest first. Each new judgement multiplies the old
 /// evidence by `memory`.
-#[must_use]
-pub fn beta_evidence(memory: f64, judgements: &[bool]) -> (f64, f64) {
+#[cfg(test)]
+pub(crate) fn beta_evidence(memory: f64, judgements: &[bool]) -> (f64, f64) {
     judgements.iter().fold((0.0, 0.0), |(good, bad), is_right| {
         let one = |is_new| if is_new { 1.0 } else { 0.0 };
         (good * memory + one(*is_right), bad * memory + one(!is_right))
@@ -183,38 +143,6 @@ mod tests {
         let two_to_one = group_credibilities(&[&[0.8, 0.8], &[0.8]]);
         near(two_to_one[0], 0.76190, 0.000_005);
         near(two_to_one[1], 0.19048, 0.000_005);
-    }
-
-    #[test]
-    fn spot_checks_keep_the_error_below_its_bound_at_every_sabotage_rate() {
-        // By hand: 1 * .2 * .9 / (.8 + .2 * .9).
-        near(spot_check_error(0.2, 1.0, 0.1, 1), 0.18 / 0.98, 1e-12);
-        near(spot_check_error(0.2, 0.5, 0.1, 0), 0.1, 1e-12);
-        let mut closest: f64 = 0.0;
-        for (saboteurs, jobs) in [(0.05, 50), (0.2, 200), (0.35, 1000), (0.45, 10)] {
-            let most = spot_check_error_max(saboteurs, 0.1, jobs);
-            for percent in 1..=100 {
-                let error = spot_check_error(saboteurs, f64::from(percent) / 100.0, 0.1, jobs);
-                assert!(error < most);
-                closest = closest.max(error / most);
-            }
-        }
-        assert!(closest > 0.9, "a bound that is far off says little: {closest}");
-    }
-
-    #[test]
-    fn eigentrust_has_the_fixed_points_found_by_hand() {
-        // Two that trust each other, the first pretrusted, a = 1/2: t1 = t2/2 + 1/2, t2 = t1/2.
-        let pair = eigentrust(&[vec![0.0, 3.0], vec![7.0, 0.0]], &[1.0, 0.0], 0.5, 100);
-        near(pair[0], 2.0 / 3.0, 1e-12);
-        near(pair[1], 1.0 / 3.0, 1e-12);
-        // Bad opinions count as none, and who has none follows the pretrusted ones; a = 1/5: t1 = .2 + .8 (t2
-        // + t3) = 1 - .8 t1.
-        let three = eigentrust(&[vec![0.0, 1.0, -5.0], vec![1.0], vec![]], &[1.0, 0.0, 0.0], 0.2, 200);
-        near(three[0], 1.0 / 1.8, 1e-12);
-        near(three[1], 0.8 / 1.8, 1e-12);
-        assert_eq!(three[2], 0.0);
-        assert!(eigentrust(&[], &[], 0.2, 3).is_empty());
     }
 
     /// The worked values follow from the definitions of Jøsang and Ismail 2002, sections 2 and 4.

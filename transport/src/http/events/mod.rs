@@ -238,7 +238,7 @@ impl EventLog {
     }
 
     /// Adds events, which are written together, and wakes those who wait for them; the number of the last.
-    pub fn append_all(&self, details: impl IntoIterator<Item = EventDetails>) -> u64 {
+    pub(crate) fn append_all(&self, details: impl IntoIterator<Item = EventDetails>) -> u64 {
         let newest = self.append_encoded(details.into_iter().map(EventDetails::encoded));
         self.flush();
         newest

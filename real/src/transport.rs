@@ -7,8 +7,10 @@ pub mod host {
 
 /// The HTTP API of a node, and the resources that a protocol adds to it.
 pub mod http {
+    #[doc(no_inline)]
+    pub use seedbed_transport::http::axum;
     pub use seedbed_transport::http::{
         Access, Answer, ApiState, Body, HostedNode, HttpServer, HttpServerError, Operation, Parameter, Place,
-        Problem, Resources, Route, Routes, Scope, Settings, Token, axum, rest,
+        Problem, Resources, Route, Routes, Scope, Settings, Token, rest,
     };
 }

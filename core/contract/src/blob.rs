@@ -114,8 +114,7 @@ impl Blob {
 }
 
 /// Marks the records and blobs of each protocol in a node: 0 for the node's own protocol, another number for
-/// each protocol that it embeds. So each protocol has its own part of the log. The numbers from `0xFFFE_0000` on are
-/// [reserved](super::reserved).
+/// each protocol that it embeds. So each protocol has its own part of the log.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(transparent)]
 pub struct Tag(pub u32);

@@ -59,7 +59,7 @@ impl RosterService {
         *self.refused_by().borrow()
     }
 
-    /// Waits until there is [such a member](refused_as_duplicate).
+    /// Waits until there is [such a member](Self::refused_as_duplicate).
     pub async fn until_refused_as_duplicate(&self) -> NodeId {
         let mut changes = self.refused_by().subscribe();
         loop {

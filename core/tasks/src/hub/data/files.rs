@@ -26,7 +26,7 @@ pub(crate) struct File {
 }
 
 impl Files {
-    /// Whether these can be the files of so many tasks. A script can submit any.
+    /// Whether these can be the files of this number of tasks. A script can submit any.
     pub(in crate::hub) fn fit(&self, tasks: usize) -> bool {
         self.reads.len() == tasks
             && self.reads.iter().flatten().all(|file| (*file as usize) < self.all.len())

@@ -335,12 +335,16 @@ fn help_has_examples() {
 
 #[test]
 fn the_views_of_the_built_in_services_load_nothing_from_elsewhere() {
-    use std::io::Write;
-
-    let stand = Stand::new(0);
-    let mut stream = std::net::TcpStream::connect(stand.address).unwrap();
-    stream.write_all(b"GET /page.js HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").unwrap();
-    let script = std::io::read_to_string(stream).unwrap().replace("http://www.w3.org/2000/svg", "");
+    let views = [
+        seedbed_system_cache::VIEWS,
+        seedbed_system_documents::VIEWS,
+        seedbed_system_files::VIEWS,
+        seedbed_system_functions::VIEWS,
+        seedbed_system_kv::VIEWS,
+        seedbed_system_tasks::VIEWS,
+        seedbed_system_users::VIEWS,
+    ];
+    let script = views.concat().replace("http://www.w3.org/2000/svg", "");
     assert!(script.contains("X-Share-Secret"), "the views of `files` are missing");
     for reference in ["http://", "https://", "@import", "url("] {
         assert!(!script.contains(reference), "{reference}");

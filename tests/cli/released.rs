@@ -120,9 +120,13 @@ fn findings_show_their_bugs() {
 
 /// The finding loses the second `Push`. The first is an `Announcement`, which 9be9eca counts under both kinds.
 #[test]
-fn a_finding_counts_messages_as_its_release_did() {
+fn a_finding_says_that_its_release_counted_messages_otherwise() {
     let fixture = with("9be9eca", "found");
     let told = fixture.seedbed(["replay", "found/pushes-eventually-converged.toml", "--seed", "0"]);
+    assert!(told.code == 0 && told.err.contains("also counted other kinds"), "{told:?}");
+    let text = include_str!("../stored/9be9eca/found/pushes-eventually-converged.toml");
+    fixture.write("first.toml", &text.replace("nth = 2", "nth = 1"));
+    let told = fixture.seedbed(["replay", "first.toml", "--seed", "0"]);
     assert!(told.code == 1 && told.out.contains("✗ eventually converged"), "{told:?}");
 }
 

@@ -21,7 +21,7 @@ pub(crate) fn add_echo(fixture: &Fixture, admin: &Client<'_>) {
         wat::parse_str(format!("{ECHO} (data \"{}\"))", "x".repeat(300_000))).unwrap(),
     )
     .unwrap();
-    admin.done("service add echo echo.wasm --fuel 100000 --repeatable");
+    admin.done("function add echo echo.wasm --fuel 100000 --repeatable");
 }
 
 fn client(fixture: &Fixture) -> blocking::Client {
@@ -48,12 +48,12 @@ fn a_function_runs_on_all_nodes_and_outlasts_a_killed_one_and_a_backup() {
         (&user, "call eco", "no such function"),
         (&user, "call hide to=x", "no grant"),
         (&admin, "call hide", "needs a receiver"),
-        (&admin, "service add a echo.wasm --fuel 0", "no limit may be 0"),
-        (&user, "service remove echo", "no grant"),
-        (&admin, "service add hide echo.wasm", "has this name"),
-        (&admin, "service add a/b echo.wasm", "a name"),
-        (&admin, "service add a app", "binary format"),
-        (&admin, "service add a echo.wasm --time 1h", "at most"),
+        (&admin, "function add a echo.wasm --fuel 0", "no limit may be 0"),
+        (&user, "function remove echo", "no grant"),
+        (&admin, "function add hide echo.wasm", "has this name"),
+        (&admin, "function add a/b echo.wasm", "a name"),
+        (&admin, "function add a app", "binary format"),
+        (&admin, "function add a echo.wasm --time 1h", "at most"),
     ] {
         assert!(client.pipe(line, "/dev/null", "out").unwrap_err().contains(cause), "{line}");
     }

@@ -423,6 +423,9 @@ async fn a_frame_that_keeps_coming_may_take_longer_than_the_limit() {
     brief.limits.frame = Duration::from_secs(1).into();
     let (mut link, address) = victim(brief).await;
     let mut stream = greeted(&address, Lane::Bulk).await;
+    // The victim would give up on a peer that does not acknowledge its first mark.
+    while next_frame(&mut stream).await[10] != MARK {}
+    stream.write_all(&numbers(ACK, [1, 0, 0])).await.unwrap();
     let long = frame(KIND_MESSAGE, &[7; 400 << 10]);
     for piece in long.chunks(4 << 10) {
         stream.write_all(piece).await.unwrap();

@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 const CORES: [&str; 4] = ["documents", "elections", "files", "tasks"];
 const ENTRIES_MAX: usize = 20;
 
-/// Released types and digests tie these to preloaded documents, simulated clients and saboteurs.
-const EXCEPTIONS: [&str; 5] = [
+/// Documented paths and digests tie these to the keys of workloads, preloaded documents, simulated clients and saboteurs.
+const EXCEPTIONS: [&str; 6] = [
     "documents/src/replica/mod.rs",
+    "documents/src/replica/parameters.rs",
     "files/src/node.rs",
     "files/src/parameters.rs",
     "tasks/src/cluster/mod.rs",

@@ -183,7 +183,8 @@ def test_the_backup_of_a_node_is_whole_or_refused(tmp_path):
         cloud.seedbed("backup", alpha.folder, archive)
         assert "Stop it first" in cloud.seedbed("restore", archive, tmp_path / "twin", status=2).err
         alpha.kill()
-        names = {path.name for path in alpha.folder.iterdir() if path.suffix != ".lock"}
+        # `first-versions` counts only until the first start. From then on, `data/format` has the versions.
+        names = {path.name for path in alpha.folder.iterdir() if path.suffix != ".lock"} - {"first-versions"}
         (alpha.folder / "cert.key").unlink()
         assert "would be incomplete" in cloud.seedbed("backup", alpha.folder, tmp_path / "part.tar", status=2).err
 

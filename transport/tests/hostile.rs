@@ -91,7 +91,7 @@ async fn greeted(address: &str, lane: Lane) -> TcpStream {
 }
 
 /// The next frame that is not a ping.
-async fn next_frame(stream: &mut TcpStream) -> Vec<u8> {
+async fn next_frame(stream: &mut (impl AsyncReadExt + Unpin)) -> Vec<u8> {
     loop {
         let length = stream.read_u32_le().await.unwrap();
         let mut bytes = length.to_le_bytes().to_vec();
@@ -422,15 +422,28 @@ async fn a_frame_that_keeps_coming_may_take_longer_than_the_limit() {
     let mut brief = config(VICTIM);
     brief.limits.frame = Duration::from_secs(1).into();
     let (mut link, address) = victim(brief).await;
-    let mut stream = greeted(&address, Lane::Bulk).await;
-    // The victim would give up on a peer that does not acknowledge its first mark.
-    while next_frame(&mut stream).await[10] != MARK {}
-    stream.write_all(&numbers(ACK, [1, 0, 0])).await.unwrap();
+    let (mut incoming, mut stream) = greeted(&address, Lane::Bulk).await.into_split();
+    let (on_mark, mut marks) = tokio::sync::watch::channel(0);
+    let counting = tokio::spawn(async move {
+        loop {
+            if next_frame(&mut incoming).await[10] == MARK {
+                on_mark.send_modify(|count| *count += 1);
+            }
+        }
+    });
     let long = frame(KIND_MESSAGE, &[7; 400 << 10]);
+    let mut missing = long.len();
     for piece in long.chunks(4 << 10) {
-        stream.write_all(piece).await.unwrap();
+        // The victim gives up on a peer that does not acknowledge its marks.
+        if marks.has_changed().unwrap() {
+            let count = *marks.borrow_and_update();
+            stream.write_all(&numbers(ACK, [count, 0, 0])).await.unwrap();
+        }
+        stream.write_all(&fragment(0, piece, missing)).await.unwrap();
+        missing -= piece.len();
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
+    counting.abort();
     assert!(matches!(link.receive().await, Some(Incoming::Frames(frames)) if frames.bytes == long));
 }
 

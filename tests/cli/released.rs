@@ -125,7 +125,7 @@ fn a_finding_says_that_its_release_counted_messages_otherwise() {
     let told = fixture.seedbed(["replay", "found/pushes-eventually-converged.toml", "--seed", "0"]);
     assert!(told.code == 0 && told.out.contains("also counted other kinds"), "{told:?}");
     let text = include_str!("../stored/9be9eca/found/pushes-eventually-converged.toml");
-    fixture.write("first.toml", &text.replace("nth = 2", "nth = 1"));
+    fixture.write("first.toml", text.replace("nth = 2", "nth = 1"));
     let told = fixture.seedbed(["replay", "first.toml", "--seed", "0"]);
     assert!(told.code == 1 && told.out.contains("✗ eventually converged"), "{told:?}");
 }

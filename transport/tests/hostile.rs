@@ -90,6 +90,12 @@ async fn greeted(address: &str, lane: Lane) -> TcpStream {
     stream
 }
 
+/// Acknowledges the mark with which a connection begins. Otherwise, the limit for a frame would also end it as stalled.
+async fn acknowledge_first_mark(stream: &mut TcpStream) {
+    assert_eq!(next_frame(stream).await[10], MARK);
+    stream.write_all(&numbers(ACK, [1, 0, 0])).await.unwrap();
+}
+
 /// The next frame that is not a ping.
 async fn next_frame(stream: &mut (impl AsyncReadExt + Unpin)) -> Vec<u8> {
     loop {
@@ -201,9 +207,10 @@ async fn a_truncated_frame_is_never_handed_over() {
 #[tokio::test]
 async fn a_frame_that_comes_byte_by_byte_has_a_limit() {
     let mut brief = config(VICTIM);
-    brief.limits.frame = Duration::from_millis(150).into();
+    brief.limits.frame = Duration::from_millis(500).into();
     let (mut link, address) = victim(brief).await;
     let mut stream = greeted(&address, Lane::Control).await;
+    acknowledge_first_mark(&mut stream).await;
     for byte in frame(KIND_MESSAGE, &[0; 1_000]) {
         if stream.write_all(&[byte]).await.is_err() || link.counters().of(Count::SlowFrames) > 0 {
             break;
@@ -376,7 +383,7 @@ async fn half_open_tls_handshakes_end_in_time_and_number() {
 #[tokio::test]
 async fn a_peer_that_never_reads_costs_an_outbox_and_then_its_connection() {
     let mut brief = config(VICTIM);
-    brief.limits.frame = Duration::from_millis(300).into();
+    brief.limits.frame = Duration::from_secs(1).into();
     let (mut link, address) = victim(brief).await;
     let before = memory();
     let (mut control, bulk) = (greeted(&address, Lane::Control).await, greeted(&address, Lane::Bulk).await);
@@ -460,8 +467,7 @@ async fn a_hello_or_fragments_that_trickle_have_a_limit() {
     brief.limits.frame = Duration::from_millis(300).into();
     let (link, address) = victim(brief).await;
     let mut stream = greeted(&address, Lane::Control).await;
-    assert_eq!(next_frame(&mut stream).await[10], MARK);
-    stream.write_all(&numbers(ACK, [1, 0, 0])).await.unwrap();
+    acknowledge_first_mark(&mut stream).await;
     trickle(&mut stream, (1..500).rev().map(|missing| fragment(0, &[0], missing))).await;
     counted(&link, Count::SlowFrames, 1).await;
 }

@@ -53,7 +53,13 @@ fn prepare(validation: Validation) -> (Hub, Vec<Entry>) {
     }
     let submissions = (0..TASKS).step_by(BATCH).map(|first| {
         let tasks = (first..first + BATCH).map(spec).collect();
-        let event = Event::Submit { command: CommandId(0), user: UserId(0), tasks, edges: Vec::new() };
+        let event = Event::Submit {
+            command: CommandId(0),
+            keeps_job: false,
+            user: UserId(0),
+            tasks,
+            edges: Vec::new(),
+        };
         Entry { draw: first as u64, event }
     });
     (hub, submissions.collect())

@@ -17,7 +17,6 @@ use super::shipping::{Forwarded, claim_origin};
 use super::upgrade::JOBS_ALWAYS_SAVED;
 use super::{Cx, questions};
 use crate::call::MODULE_BYTES_MAX;
-use crate::hub::encoding::KEEPS_JOB;
 use crate::hub::{Event, Hub, TaskId, TaskStage};
 
 /// The maximum number of clients that wait for tasks to end.
@@ -78,21 +77,33 @@ impl HubNode {
         if let Some(refusal) = self.unavailable().filter(|_| !is_for_log) {
             return self.reply(id, Reply::Refused(refusal), cx);
         }
-        let is_early = cx.version >= JOBS_ALWAYS_SAVED && !self.hub().rules().sends_ahead();
-        let mark = if is_early { KEEPS_JOB } else { NOBODY };
+        let keeps_job = cx.version >= JOBS_ALWAYS_SAVED && !self.hub().rules().sends_ahead();
         match command {
             Command::Submit { user, tasks, edges, wait } => {
-                self.submit(id, Event::Submit { command: mark, user, tasks, edges }, wait, cx);
+                self.submit(id, Event::Submit { command: NOBODY, keeps_job, user, tasks, edges }, wait, cx);
             }
             Command::SubmitProfiled { user, tasks, edges, profiles, inputs, wait } => {
-                let event = Event::SubmitProfiled { command: mark, user, tasks, edges, profiles, inputs };
+                let event = Event::SubmitProfiled {
+                    command: NOBODY,
+                    keeps_job,
+                    user,
+                    tasks,
+                    edges,
+                    profiles,
+                    inputs,
+                };
                 self.submit(id, event, wait, cx);
             }
             Command::SubmitOnce { user, key, tasks, edges } => {
-                self.submit(id, Event::SubmitOnce { command: mark, user, key, tasks, edges }, false, cx);
+                self.submit(
+                    id,
+                    Event::SubmitOnce { command: NOBODY, keeps_job, user, key, tasks, edges },
+                    false,
+                    cx,
+                );
             }
             Command::Rerun { user, rerun } => {
-                self.submit(id, Event::Rerun { command: mark, user, rerun }, false, cx)
+                self.submit(id, Event::Rerun { command: NOBODY, keeps_job, user, rerun }, false, cx)
             }
             Command::Cancel { user, task } => {
                 self.submit(id, Event::Cancel { command: NOBODY, user, task }, false, cx);

@@ -2,21 +2,20 @@
 
 use super::messages::JobOutcome;
 use crate::hub::Capacity;
+use crate::hub::encoding::tags::WorkerProperty;
 use crate::program::{failed_start, failure};
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Defect {
-    /// As without the executable.
     CannotStart,
-    /// As without a shared folder that the program needs.
     Fails,
 }
 
 impl Defect {
     pub(crate) fn of(capacity: &Capacity) -> Option<Self> {
-        capacity.tags.iter().find_map(|tag| match tag.as_str() {
-            "seedbed:cannot-start" => Some(Self::CannotStart),
-            "seedbed:fails" => Some(Self::Fails),
+        capacity.tags.iter().find_map(|tag| match WorkerProperty::of(tag)? {
+            WorkerProperty::CannotStart => Some(Self::CannotStart),
+            WorkerProperty::Fails => Some(Self::Fails),
             _ => None,
         })
     }

@@ -243,12 +243,12 @@ mod tests {
     use std::fmt::Debug;
 
     use data_encoding::HEXLOWER;
-    use seedbed_contract::{Blob, Duration, NodeId, Wire};
+    use seedbed_contract::{Blob, CommandId, Duration, NodeId, Wire};
     use serde::de::DeserializeOwned;
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::hub::Event;
+    use crate::hub::{Event, UserId};
 
     const STORED: &str = include_str!("../../../../tests/stored/9be9eca/disguises.jsonl");
 
@@ -315,6 +315,21 @@ mod tests {
             count += 1;
         }
         assert_eq!(count, STORED.matches(r#""type":"tasks::"#).count());
+    }
+
+    #[test]
+    fn a_submission_that_keeps_its_job_is_written_with_the_highest_command() {
+        let submission = |command, keeps_job| Event::Submit {
+            command: CommandId(command),
+            keeps_job,
+            user: UserId(7),
+            tasks: Vec::new(),
+            edges: Vec::new(),
+        };
+        let stored = HEXLOWER.decode(b"00ffffffffffffffffff01070000").unwrap();
+        assert_eq!(postcard::to_vec(&submission(0, true)).unwrap(), stored);
+        assert_eq!(postcard::from_bytes::<Event>(&stored).unwrap(), submission(0, true));
+        assert_eq!(postcard::to_vec(&submission(0, false)).unwrap(), [0, 0, 7, 0, 0]);
     }
 
     /// Scenarios and saved findings hold commands as text.

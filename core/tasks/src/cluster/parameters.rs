@@ -13,7 +13,7 @@ use crate::experiment::offers::Offers;
 use crate::experiment::probe::Watts;
 use crate::experiment::saboteurs::Saboteurs;
 use crate::experiment::workload::recorded::RecordedJobs;
-use crate::hub::data::sources::{OWN_RATE_TAG, is_network_tag};
+use crate::hub::encoding::tags::{WorkerProperty, is_network_tag};
 use crate::hub::{self, CORES_MAX, Rules, WORKER_TAGS_MAX};
 use crate::trust::{self, Comparator, Saboteur};
 
@@ -369,9 +369,9 @@ impl Config {
 
 /// Tells the hubs how the data of tasks reach these workers.
 fn note_links(rules: &mut Rules, workers: &[WorkerSpec]) {
-    let tags = || workers.iter().flat_map(|worker| &worker.tags);
-    rules.topology.moves_data = tags().any(|tag| is_network_tag(tag));
-    rules.topology.has_named_files = !tags().any(|tag| tag == OWN_RATE_TAG);
+    rules.topology.moves_data = workers.iter().flat_map(|worker| &worker.tags).any(|tag| is_network_tag(tag));
+    rules.topology.has_named_files =
+        !workers.iter().any(|worker| WorkerProperty::OwnRate.is_in(&worker.tags));
 }
 
 /// The configuration of the log for hubs with these rules.

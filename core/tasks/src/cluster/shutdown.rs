@@ -13,7 +13,7 @@ use seedbed_sort::ColdSort;
 use super::hub_node::{HubNode, node};
 use super::messages::{Message, Reply};
 use super::{Cluster, Cx, Parameters};
-use crate::hub::encoding::AFTER_SHUTDOWN_TAG;
+use crate::hub::encoding::tags::WorkerProperty;
 use crate::hub::{Event, WORKER_TAGS_MAX};
 use crate::trust::Identity;
 
@@ -22,9 +22,9 @@ impl Parameters {
     #[doc(hidden)]
     pub fn note_orderly_stop(&mut self) {
         for worker in self.worker.iter_mut().filter(|worker| worker.tags.len() < WORKER_TAGS_MAX) {
-            worker.tags.push(AFTER_SHUTDOWN_TAG.into());
             worker.tags.cold_sort();
             worker.tags.dedup();
+            WorkerProperty::AfterShutdown.add_to(&mut worker.tags);
         }
     }
 }

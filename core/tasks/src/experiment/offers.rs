@@ -11,8 +11,8 @@ use seedbed_contract::settings::{Setting, Value};
 
 use super::links::Links;
 use crate::cluster::{Config, KINDS_MAX, Load, WorkerSpec, Workflow};
-use crate::hub::data::sources::{OWN_RATE_TAG, SHARED_LINKS_TAG};
-use crate::hub::time_sharing::{TIME_SHARED_TAG, core_slots};
+use crate::hub::encoding::tags::WorkerProperty;
+use crate::hub::time_sharing::core_slots;
 use crate::hub::{Binding, DagPolicy};
 
 const SPARE_CORES: &str = "`cpu.cores` gives a worker no more tasks than the `cores` of `params.worker`, nor do those of a class: \
@@ -124,7 +124,8 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
             }
         }
         if (has_data || hardware.has_other_commands) && !hardware.has_past {
-            add_tag(&mut offer, if written.rate { OWN_RATE_TAG } else { SHARED_LINKS_TAG });
+            let network = if written.rate { WorkerProperty::OwnRate } else { WorkerProperty::SharedLinks };
+            network.add_to(&mut offer.tags);
         }
         has_own_rate.push(written.rate || hardware.has_past);
         offers.by_node.push(offer);
@@ -192,12 +193,6 @@ fn remark_on_loads(loads: &[Load], hub: &Config, remarks: &mut ModelRemarks) {
     }
 }
 
-fn add_tag(offer: &mut WorkerSpec, tag: &str) {
-    if let Err(place) = offer.tags.binary_search_by(|other| other.as_str().cmp(tag)) {
-        offer.tags.insert(place, tag.into());
-    }
-}
-
 fn may_have_input(load: &Load) -> bool {
     load.has_inputs()
         || matches!(&load.submissions.workflow, Some(Workflow::File { file, .. }) if !file.is_empty())
@@ -259,7 +254,7 @@ fn take_cpu(
     }
     offer.cores = cores.unwrap_or(offer.cores);
     if hardware.is_time_shared {
-        add_tag(offer, TIME_SHARED_TAG);
+        WorkerProperty::TimeShared.add_to(&mut offer.tags);
     }
 }
 

@@ -142,6 +142,9 @@ pub enum Event {
     Submit {
         /// The number of the command, which the reply repeats.
         command: CommandId,
+        /// Whether the hub keeps the job, although the entry with the latest rules may come later.
+        #[serde(skip)]
+        keeps_job: bool,
         /// The user.
         user: UserId,
         /// The tasks.
@@ -219,6 +222,9 @@ pub enum Event {
     SubmitOnce {
         /// The number of the command, which the reply repeats.
         command: CommandId,
+        /// As in [`Submit`](Self::Submit).
+        #[serde(skip)]
+        keeps_job: bool,
         /// The user.
         user: UserId,
         /// The key of the submission.
@@ -232,6 +238,9 @@ pub enum Event {
     SubmitProfiled {
         /// The number of the command, which the reply repeats.
         command: CommandId,
+        /// As in [`Submit`](Self::Submit).
+        #[serde(skip)]
+        keeps_job: bool,
         /// The user.
         user: UserId,
         /// The tasks.
@@ -293,6 +302,9 @@ pub enum Event {
     Rerun {
         /// The number of the command, which the reply repeats.
         command: CommandId,
+        /// As in [`Submit`](Self::Submit).
+        #[serde(skip)]
+        keeps_job: bool,
         /// The user.
         user: UserId,
         /// The tasks and their successors.

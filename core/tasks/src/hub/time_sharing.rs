@@ -5,13 +5,12 @@
 use seedbed_contract::{Duration, Time};
 
 use super::Transition;
+use super::encoding::tags::WorkerProperty;
 use super::entry::{Capacity, CopyId};
 use super::state::workers::Worker;
 use super::state::{Alarm, CopyState, State};
 use crate::trust::Identity;
 
-/// The tag of a worker whose copies share its cores.
-pub(crate) const TIME_SHARED_TAG: &str = "seedbed:time-shared";
 /// The maximum number of cores that the copies of a time-shared worker can need beyond its own. Each heartbeat lists all copies.
 pub(crate) const OVERCOMMITMENT_MAX: u32 = 10_000;
 /// The longest wait for the other workers of a cluster that is starting.
@@ -19,11 +18,7 @@ const REGISTRATION_GRACE: Duration = Duration::from_millis(500);
 
 /// The number of cores that copies may reserve in total at a worker with these cores and tags, including overcommitment.
 pub(crate) fn core_slots(cores: u32, tags: &[String]) -> u32 {
-    if tags.iter().any(|tag| tag == TIME_SHARED_TAG) {
-        cores.saturating_add(OVERCOMMITMENT_MAX)
-    } else {
-        cores
-    }
+    if WorkerProperty::TimeShared.is_in(tags) { cores.saturating_add(OVERCOMMITMENT_MAX) } else { cores }
 }
 
 impl Capacity {

@@ -24,8 +24,8 @@ use super::messages::{AssignedCopy, Command, Message, Record, Reply};
 use super::parameters::USUAL_RATE;
 use super::{Cluster, Config, Cx};
 use crate::hub::data::reports::DataReport;
-use crate::hub::data::sources::{DataId, DataSource, MissingData, OWN_RATE_TAG, Piece, ResolvedSources};
-use crate::hub::encoding::RECEIVER;
+use crate::hub::data::sources::{DataId, DataSource, MissingData, Piece, ResolvedSources};
+use crate::hub::encoding::tags::WorkerProperty;
 use crate::hub::{Capacity, CopyId, Event, Hub, TaskId};
 use crate::trust::Identity;
 use cargo::{Cargo, Progress, Shipment, Terms, UploadTerms};
@@ -126,7 +126,7 @@ impl Orders {
 
 /// A piece on its way to or from a worker.
 fn cargo(piece: Piece, worker: &Capacity) -> Cargo {
-    let is_reserved = worker.tags.iter().any(|tag| tag == OWN_RATE_TAG);
+    let is_reserved = WorkerProperty::OwnRate.is_in(&worker.tags);
     Cargo { piece, rate: if is_reserved { worker.rate } else { USUAL_RATE }, is_reserved }
 }
 
@@ -187,7 +187,7 @@ pub(super) fn assignment(hub: &Hub, copy: CopyId, me: NodeId, orders: &mut Order
 pub(super) fn claim_origin(command: &mut Command, me: NodeId, is_from_hub: bool) -> bool {
     let Command::SubmitProfiled { inputs: Some(inputs), .. } = command else { return false };
     let holders = &mut inputs.holders;
-    if holders.origin == Some(RECEIVER) {
+    if std::mem::take(&mut inputs.awaits_origin) {
         (holders.origin, holders.is_from_hub) = (Some(me), is_from_hub);
     }
     holders.origin.is_some()

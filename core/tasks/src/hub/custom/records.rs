@@ -2,7 +2,7 @@
 
 use seedbed_contract::settings::Bytes;
 
-use crate::hub::data::sources::is_network_tag;
+use crate::hub::encoding::tags::is_network_tag;
 use crate::hub::{Rules, State, TaskId};
 use crate::policy::{Answer, Task, Votes, Worker};
 use crate::trust::{self, Identity, Seat};

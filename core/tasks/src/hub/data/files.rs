@@ -8,6 +8,8 @@ use crate::hub::state::jobs::InputHolders;
 #[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
 pub struct Inputs {
     pub(crate) holders: InputHolders,
+    /// Whether the node that receives the command becomes the origin of its tasks.
+    pub(crate) awaits_origin: bool,
     pub(crate) files: Option<Files>,
 }
 

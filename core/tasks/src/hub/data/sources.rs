@@ -6,19 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::catalogue::JobData;
 use crate::cluster::hub_node::node;
+use crate::hub::encoding::tags::is_network_tag;
 use crate::hub::state::Task;
 use crate::hub::{Capacity, CopyId, Hub, Rules, State, TaskId};
 use crate::trust::Identity;
-
-/// The tag of a worker whose data cross the shared links of a simulated network. Without this tag or the next one, a worker only
-/// waits for the estimated time.
-pub(crate) const SHARED_LINKS_TAG: &str = "seedbed:shared-links";
-/// The tag of a worker whose data cross a simulated network at its own `rate` on every path.
-pub(crate) const OWN_RATE_TAG: &str = "seedbed:own-rate";
-
-pub(crate) fn is_network_tag(tag: &str) -> bool {
-    tag == SHARED_LINKS_TAG || tag == OWN_RATE_TAG
-}
 
 impl Capacity {
     /// Whether the data of this worker's copies cross a simulated network.

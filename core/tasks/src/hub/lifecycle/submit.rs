@@ -11,7 +11,6 @@ use super::stage::TaskStage;
 use crate::dag::{self, Edge, TaskGraph};
 use crate::hub::builtin::queue::Requirements;
 use crate::hub::data::files::Inputs;
-use crate::hub::encoding::KEEPS_JOB;
 use crate::hub::entry::{Event, Output, Reply, RequestError, Spec, TaskId, UserId};
 use crate::hub::planning::plan::PendingPlan;
 use crate::hub::planning::workers::SubmittedTasks;
@@ -32,6 +31,7 @@ pub(in crate::hub) const TASKS_PER_STEP: usize = 256;
 #[derive(Clone, Copy)]
 pub(in crate::hub) struct Submission<'a> {
     command: CommandId,
+    pub(in crate::hub) keeps_job: bool,
     user: UserId,
     kind: Kind<'a>,
     pub(in crate::hub) tasks: &'a [Spec],
@@ -50,8 +50,9 @@ enum Kind<'a> {
 
 impl<'a> Submission<'a> {
     pub(in crate::hub) fn from_event(event: &'a Event) -> Option<Self> {
-        let of = |&command, &user, kind, tasks, edges| Self {
+        let of = |&command, &keeps_job, &user, kind, tasks, edges| Self {
             command,
+            keeps_job,
             user,
             kind,
             tasks,
@@ -60,16 +61,20 @@ impl<'a> Submission<'a> {
             inputs: None,
         };
         Some(match event {
-            Event::Submit { command, user, tasks, edges } => of(command, user, Kind::Plain, tasks, edges),
-            Event::SubmitOnce { command, user, key, tasks, edges } => {
-                of(command, user, Kind::Keyed(key), tasks, edges)
+            Event::Submit { command, keeps_job, user, tasks, edges } => {
+                of(command, keeps_job, user, Kind::Plain, tasks, edges)
             }
-            Event::Rerun { command, user, rerun } => {
-                of(command, user, Kind::Rerun(rerun), &rerun.tasks, &rerun.edges)
+            Event::SubmitOnce { command, keeps_job, user, key, tasks, edges } => {
+                of(command, keeps_job, user, Kind::Keyed(key), tasks, edges)
             }
-            Event::SubmitProfiled { command, user, tasks, edges, profiles, inputs } => {
-                Self { profiles, inputs: inputs.as_deref(), ..of(command, user, Kind::Plain, tasks, edges) }
+            Event::Rerun { command, keeps_job, user, rerun } => {
+                of(command, keeps_job, user, Kind::Rerun(rerun), &rerun.tasks, &rerun.edges)
             }
+            Event::SubmitProfiled { command, keeps_job, user, tasks, edges, profiles, inputs } => Self {
+                profiles,
+                inputs: inputs.as_deref(),
+                ..of(command, keeps_job, user, Kind::Plain, tasks, edges)
+            },
             _ => return None,
         })
     }
@@ -115,7 +120,7 @@ impl Transition<'_> {
         submission: Submission<'_>,
         phase: SubmitPhase,
     ) -> SubmitPhase {
-        let Submission { command, user, tasks, edges, profiles, inputs, .. } = submission;
+        let Submission { command, keeps_job, user, tasks, edges, profiles, inputs, .. } = submission;
         let holders = inputs.map(|inputs| &inputs.holders);
         let (first, count) = (TaskId(self.state.next_task), tasks.len() as u32);
         match phase {
@@ -150,17 +155,12 @@ impl Transition<'_> {
             SubmitPhase::Accept(graph) => {
                 self.state.next_task += u64::from(count);
                 self.state.open += count;
-                if self.rules.sends_ahead() || command == KEEPS_JOB || self.rules.topology.keeps_unsaved_jobs
-                {
+                if self.rules.sends_ahead() || keeps_job || self.rules.topology.keeps_unsaved_jobs {
                     self.state.jobs.add(first, count, holders.cloned());
                 }
                 let topology = &self.rules.topology;
                 let has_places = !edges.is_empty() || inputs.is_some();
-                if topology.moves_data
-                    && (self.rules.tracks_data() || command == KEEPS_JOB)
-                    && has_places
-                    && count > 0
-                {
+                if topology.moves_data && (self.rules.tracks_data() || keeps_job) && has_places && count > 0 {
                     let files = inputs.and_then(|inputs| inputs.files.clone());
                     let files = files.filter(|files| topology.has_named_files && files.fit(tasks.len()));
                     self.state.add_to_catalogue(first, count, files);

@@ -1,7 +1,7 @@
 //! Jobs: the tasks of one submission, and the nodes that store their inputs.
 //!
 //! Releases before 0.2.4 cannot read a checkpoint with jobs, and a hub must keep nothing that its checkpoints lack. So before version 9 of
-//! the decisions, the hub keeps only the jobs of submissions with [`KEEPS_JOB`](crate::hub::encoding::KEEPS_JOB).
+//! the decisions, the hub keeps only the jobs of submissions with `keeps_job`.
 
 use std::sync::Arc;
 

@@ -124,7 +124,7 @@ impl Bench {
 
     fn run_again(&mut self, tasks: impl IntoIterator<Item = u64>) -> Result<Output, RerunError> {
         let rerun = self.hub.rerun(UserId(0), &tasks.into_iter().map(TaskId).collect())?;
-        let event = Event::Rerun { command: CommandId(1), user: UserId(0), rerun };
+        let event = Event::Rerun { command: CommandId(1), keeps_job: false, user: UserId(0), rerun };
         Ok(self.apply(event).remove(0))
     }
 }

@@ -208,7 +208,13 @@ impl Bench {
     }
 
     fn submit_of(&mut self, user: u64, tasks: Vec<Spec>, edges: Vec<Edge>) -> Vec<Output> {
-        self.apply(Event::Submit { command: CommandId(1), user: UserId(user), tasks, edges })
+        self.apply(Event::Submit {
+            command: CommandId(1),
+            keeps_job: false,
+            user: UserId(user),
+            tasks,
+            edges,
+        })
     }
 
     fn join(&mut self, worker: u64, cores: u32) -> Vec<Output> {

@@ -39,6 +39,7 @@ fn starts(queue: QueuePolicy, workers: &[u32], jobs: &[Case]) -> Vec<u64> {
                 let (command, user, profiles) = (CommandId(1), UserId(0), vec![profile]);
                 bench.apply(Event::SubmitProfiled {
                     command,
+                    keeps_job: false,
                     user,
                     tasks,
                     edges: vec![],
@@ -203,7 +204,15 @@ fn a_job_on_several_workers_ends_with_any_of_them() {
     let tasks = vec![Spec { needs: Needs { cores: 4, ..spec(0).needs }, ..spec(0) }];
     let profiles = vec![Profile { spans: true, ..Profile::default() }];
     let (command, user) = (CommandId(1), UserId(0));
-    bench.apply(Event::SubmitProfiled { command, user, tasks, edges: vec![], profiles, inputs: None });
+    bench.apply(Event::SubmitProfiled {
+        command,
+        keeps_job: false,
+        user,
+        tasks,
+        edges: vec![],
+        profiles,
+        inputs: None,
+    });
     let (copy, lead) = bench.jobs.first_key_value().map(|(copy, job)| (*copy, job.worker)).unwrap();
     let [(other, 2)] = *bench.hub.further_cores(copy) else { panic!("{:?}", bench.hub.further_cores(copy)) };
     // One is left for what needs little.
@@ -238,6 +247,12 @@ fn a_log_of_earlier_decisions_is_applied_as_it_was() {
     bench.apply_unseen(Event::WorkerJoined { worker: Identity(1), capacity: capacity(4) });
     let wide = |name| Spec { needs: Needs { cores: 3, ..spec(0).needs }, ..spec(name) };
     let (command, user, edges) = (CommandId(1), UserId(0), Vec::new());
-    bench.apply_unseen(Event::Submit { command, user, tasks: vec![wide(0), wide(1), spec(2)], edges });
+    bench.apply_unseen(Event::Submit {
+        command,
+        keeps_job: false,
+        user,
+        tasks: vec![wide(0), wide(1), spec(2)],
+        edges,
+    });
     assert_eq!(bench.running(), [(1, 0), (1, 2)]);
 }

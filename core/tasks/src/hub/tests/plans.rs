@@ -280,6 +280,7 @@ fn a_workflow_too_large_for_a_plan_of_earlier_decisions_is_ranked() {
     let tasks = (0..count).map(|at| takes(at as usize, 10 + at)).collect();
     bench.apply_unseen(Event::Submit {
         command: CommandId(1),
+        keeps_job: false,
         user: UserId(0),
         tasks,
         edges: vec![data(count as u32 - 2, count as u32 - 1, 1)],

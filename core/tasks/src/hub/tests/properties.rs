@@ -88,7 +88,7 @@ impl Bench {
                 let (tasks, edges) = tasks(numbers);
                 let (command, user) = (CommandId(0), UserId(u64::from(c % 3)));
                 if kind < 3 {
-                    return Event::Submit { command, user, tasks, edges };
+                    return Event::Submit { command, keeps_job: false, user, tasks, edges };
                 }
                 let profile = |at: usize| Profile {
                     estimate: (a % 3 > 0).then(|| SECOND * u64::from(a % 30)),
@@ -97,7 +97,15 @@ impl Bench {
                     in_workflow: true,
                 };
                 let profiles = (0..tasks.len()).map(profile).collect();
-                Event::SubmitProfiled { command, user, tasks, edges, profiles, inputs: None }
+                Event::SubmitProfiled {
+                    command,
+                    keeps_job: false,
+                    user,
+                    tasks,
+                    edges,
+                    profiles,
+                    inputs: None,
+                }
             }
             (4..7, _) => {
                 let mut capacity = capacity(1 + u32::from(b % 5));

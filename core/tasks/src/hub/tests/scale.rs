@@ -22,6 +22,7 @@ fn run(workers: u64, tasks: usize, parameters: &Parameters) -> (Hub, Duration) {
         let tasks = (first..tasks.min(first + BATCH)).map(task).collect();
         bench.apply_unseen(Event::Submit {
             command: CommandId(0),
+            keeps_job: false,
             user: UserId(0),
             tasks,
             edges: Vec::new(),

@@ -113,6 +113,7 @@ fn a_search_through_the_queue_that_gives_up_is_counted() {
         let count = tasks.len();
         bench.apply_unseen(Event::Submit {
             command: CommandId(1),
+            keeps_job: false,
             user: UserId(0),
             tasks,
             edges: Vec::new(),

@@ -40,7 +40,14 @@ impl Twins {
 
 fn submission(key: &str, edges: Vec<Edge>) -> Event {
     let tasks = (0..1300).map(spec).collect();
-    Event::SubmitOnce { command: CommandId(0), user: UserId(1), key: key.into(), tasks, edges }
+    Event::SubmitOnce {
+        command: CommandId(0),
+        keeps_job: false,
+        user: UserId(1),
+        key: key.into(),
+        tasks,
+        edges,
+    }
 }
 
 /// All tasks wait for the first one.

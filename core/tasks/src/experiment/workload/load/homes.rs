@@ -4,7 +4,6 @@ use seedbed_contract::{Dice, NodeId};
 
 use super::Load;
 use crate::cluster::Command;
-use crate::hub::encoding::RECEIVER;
 use crate::hub::state::jobs::InputHolders;
 
 impl Load {
@@ -31,8 +30,8 @@ impl Load {
         let worker = |nth| NodeId(self.first_worker + nth);
         let holders = tasks.iter().flat_map(|_| self.draw_holders(self.workers, worker, dice)).collect();
         let mut inputs = inputs.unwrap_or_default();
-        inputs.holders =
-            InputHolders { origin: self.offloads().then_some(RECEIVER), is_from_hub: false, holders };
+        inputs.holders = InputHolders { origin: None, is_from_hub: false, holders };
+        inputs.awaits_origin = self.offloads();
         Command::SubmitProfiled { user, tasks, edges, profiles, inputs: Some(inputs), wait }
     }
 

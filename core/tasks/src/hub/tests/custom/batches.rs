@@ -24,6 +24,7 @@ fn submit(bench: &mut Bench, tasks: Vec<Spec>, profiles: Vec<Profile>) {
     bench.apply(Event::SubmitProfiled {
         inputs: None,
         command: CommandId(1),
+        keeps_job: false,
         user: UserId(0),
         tasks,
         edges: Vec::new(),

@@ -31,6 +31,7 @@ fn a_task_that_waits_is_offered_again() {
     bench.join(1, 1);
     bench.apply_unseen(Event::Submit {
         command: CommandId(0),
+        keeps_job: false,
         user: UserId(0),
         tasks: vec![spec(0)],
         edges: Vec::new(),

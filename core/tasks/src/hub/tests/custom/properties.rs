@@ -193,7 +193,7 @@ fn a_large_workflow_takes_as_many_steps_as_under_the_built_in_policy() {
         bench.join(1, 2);
         let tasks = (0..TASKS as usize).map(spec).collect();
         let edges = (1..TASKS).map(|to| edge(to - 1, to)).collect();
-        let event = Event::Submit { command: CommandId(0), user: UserId(0), tasks, edges };
+        let event = Event::Submit { command: CommandId(0), keeps_job: false, user: UserId(0), tasks, edges };
         let mut sliced = SlicedEvent::default();
         (1..100)
             .find(|_| {

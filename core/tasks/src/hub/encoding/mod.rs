@@ -9,12 +9,15 @@
 //! | `Shutdown`, `Data` | `Dropped` with a mark and numbers in place of copies |
 //! | `Rerun` | `SubmitOnce` with a key that names the failed tasks. No HTTP header can hold such a key. |
 //! | the [`Inputs`] of a submission | further profiles after those of its tasks |
-//! | the [`EarlierLives`] of a worker | tags of its capacity |
+//! | `keeps_job` of a submission | the highest number of a command |
+//! | the [`EarlierLives`](super::EarlierLives) and the [properties](tags::WorkerProperty) of a worker | tags of its capacity |
 //! | [`Call::Program`], [`Call::EndOfRun`] | a call of `wasm` without a module, which no hub accepts from a user |
 //!
 //! A carrier that no release writes, such as a rerun's key with two spaces, may be written back in its usual form.
 //!
 //! A new event needs none of this: append it, and log it once the version of the decisions allows.
+
+pub(crate) mod tags;
 
 use std::fmt::Write;
 
@@ -26,18 +29,15 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use super::data::files::{Files, Inputs};
 use super::data::reports::DataReport;
 use super::lifecycle::rerun::{Predecessor, Rerun};
+use super::lifecycle::submit::Submission;
 use super::state::jobs::InputHolders;
-use super::{Capacity, CopyId, EarlierLives, Event, Parameters, Profile, TaskId, Ties};
+use super::{CopyId, Event, Parameters, Profile, TaskId, Ties};
 use crate::call::{Call, Limits, NO_MODULE, Service, ServiceCall};
 use crate::trust::Identity;
 
-/// The command of a submission whose [job](super::state::jobs) the hub keeps, although the entry with the latest rules may come later.
-pub(crate) const KEEPS_JOB: CommandId = CommandId(u64::MAX);
-/// The origin of [`InputHolders`] in a new command. The node that receives the command replaces it with itself.
-pub(crate) const RECEIVER: NodeId = NodeId(u32::MAX);
-/// The tag of a worker whose last life has stopped in order. The parameters of a worker hold it, too.
-pub(crate) const AFTER_SHUTDOWN_TAG: &str = "seedbed:after-shutdown";
-const REPLACED_DISKS_PREFIX: &str = "seedbed:replaced-disks:";
+const KEEPS_JOB: CommandId = CommandId(u64::MAX);
+/// The origin of inputs that [await theirs](Inputs::awaits_origin).
+const RECEIVER: NodeId = NodeId(u32::MAX);
 const SHUTDOWN_MARK: CopyId = CopyId(u64::MAX);
 const DATA_MARK: CopyId = CopyId(u64::MAX - 1);
 const RERUN_PREFIX: &str = "\0rerun";
@@ -76,6 +76,39 @@ serde_by_carrier!(Event);
 
 impl Carried for Event {
     fn to_carrier(&self) -> Option<Self> {
+        let carrier = self.to_older_variant();
+        if !Submission::from_event(self).is_some_and(|submission| submission.keeps_job) {
+            return carrier;
+        }
+        let mut carrier = carrier.unwrap_or_else(|| self.clone());
+        *carrier.submission_head().expect("a submission carries a submission").0 = KEEPS_JOB;
+        Some(carrier)
+    }
+
+    fn unpack(self) -> Self {
+        let mut event = self.into_own_variant();
+        if let Some((command, keeps_job)) = event.submission_head()
+            && *command == KEEPS_JOB
+        {
+            (*command, *keeps_job) = (CommandId(0), true);
+        }
+        event
+    }
+}
+
+impl Event {
+    /// The fields `command` and `keeps_job`, if this is a submission.
+    const fn submission_head(&mut self) -> Option<(&mut CommandId, &mut bool)> {
+        match self {
+            Self::Submit { command, keeps_job, .. }
+            | Self::SubmitOnce { command, keeps_job, .. }
+            | Self::SubmitProfiled { command, keeps_job, .. }
+            | Self::Rerun { command, keeps_job, .. } => Some((command, keeps_job)),
+            _ => None,
+        }
+    }
+
+    fn to_older_variant(&self) -> Option<Self> {
         Some(match *self {
             Self::Computed { ref copies } => {
                 Self::Heartbeat { worker: Identity::HUB, running: copies.clone() }
@@ -89,12 +122,13 @@ impl Carried for Event {
                 let copies = [DATA_MARK].into_iter().chain(report.to_numbers().map(CopyId)).collect();
                 Self::Dropped { worker, copies }
             }
-            Self::Rerun { command, user, ref rerun } => {
+            Self::Rerun { command, keeps_job, user, ref rerun } => {
                 let (tasks, edges) = (rerun.tasks.clone(), rerun.edges.clone());
-                Self::SubmitOnce { command, user, key: rerun.key(), tasks, edges }
+                Self::SubmitOnce { command, keeps_job, user, key: rerun.key(), tasks, edges }
             }
             Self::SubmitProfiled {
                 command,
+                keeps_job,
                 user,
                 ref tasks,
                 ref edges,
@@ -103,13 +137,13 @@ impl Carried for Event {
             } => {
                 let profiles = inputs.append_to(profiles, tasks.len());
                 let (tasks, edges) = (tasks.clone(), edges.clone());
-                Self::SubmitProfiled { command, user, tasks, edges, profiles, inputs: None }
+                Self::SubmitProfiled { command, keeps_job, user, tasks, edges, profiles, inputs: None }
             }
             _ => return None,
         })
     }
 
-    fn unpack(self) -> Self {
+    fn into_own_variant(self) -> Self {
         match self {
             Self::Heartbeat { worker: Identity::HUB, running } => Self::Computed { copies: running },
             Self::Dropped { worker: Identity::HUB, copies } => Self::Delayed { copies },
@@ -123,15 +157,17 @@ impl Carried for Event {
                 }
                 _ => Self::Dropped { worker, copies },
             },
-            Self::SubmitOnce { command, user, key, tasks, edges } => {
+            Self::SubmitOnce { command, keeps_job, user, key, tasks, edges } => {
                 match Rerun::failed_in(&key, tasks.len()) {
-                    Some(failed) => Self::Rerun { command, user, rerun: Rerun { failed, tasks, edges } },
-                    None => Self::SubmitOnce { command, user, key, tasks, edges },
+                    Some(failed) => {
+                        Self::Rerun { command, keeps_job, user, rerun: Rerun { failed, tasks, edges } }
+                    }
+                    None => Self::SubmitOnce { command, keeps_job, user, key, tasks, edges },
                 }
             }
-            Self::SubmitProfiled { command, user, tasks, edges, mut profiles, .. } => {
+            Self::SubmitProfiled { command, keeps_job, user, tasks, edges, mut profiles, .. } => {
                 let inputs = Inputs::take_from(&mut profiles, tasks.len());
-                Self::SubmitProfiled { command, user, tasks, edges, profiles, inputs }
+                Self::SubmitProfiled { command, keeps_job, user, tasks, edges, profiles, inputs }
             }
             plain => plain,
         }
@@ -192,6 +228,7 @@ impl Inputs {
             return profiles.to_vec();
         }
         let InputHolders { origin, is_from_hub, holders } = &self.holders;
+        let origin = if self.awaits_origin { Some(RECEIVER) } else { *origin };
         let as_time = |node: &NodeId| Duration::from_nanos(node.0.into());
         let mut profiles = profiles.to_vec();
         profiles.resize(tasks, Profile::default());
@@ -215,8 +252,10 @@ impl Inputs {
         let mut further = profiles.iter().skip(tasks);
         let &Profile { estimate, ref times, spans, .. } = further.next()?;
         let as_node = |time: Duration| NodeId(time.as_nanos() as u32);
+        let origin = estimate.map(as_node);
+        let awaits_origin = origin == Some(RECEIVER);
         let holders = InputHolders {
-            origin: estimate.map(as_node),
+            origin: origin.filter(|_| !awaits_origin),
             is_from_hub: spans,
             holders: times.iter().copied().map(as_node).collect(),
         };
@@ -224,42 +263,11 @@ impl Inputs {
             let bytes: Vec<u8> = profile.times.iter().map(|time| time.as_nanos() as u8).collect();
             postcard::from_bytes::<Files>(&bytes).ok()
         });
-        let inputs = Self { holders, files };
+        let inputs = Self { holders, awaits_origin, files };
         if inputs.append_to(&profiles[..tasks], tasks) == *profiles {
             profiles.truncate(tasks);
         }
         Some(Box::new(inputs))
-    }
-}
-
-impl EarlierLives {
-    /// The capacity with the tags for these facts. `None` if they need none.
-    pub(crate) fn add_to(self, capacity: &Capacity) -> Option<Capacity> {
-        if self == Self::default() {
-            return None;
-        }
-        let mut tags = capacity.tags.clone();
-        if self.has_shut_down {
-            tags.insert(
-                tags.partition_point(|tag| tag.as_str() < AFTER_SHUTDOWN_TAG),
-                AFTER_SHUTDOWN_TAG.into(),
-            );
-        }
-        if self.replaced_disks > 0 {
-            let place = tags.len().saturating_sub(self.later_tags.into());
-            tags.insert(place, format!("{REPLACED_DISKS_PREFIX}{}", self.replaced_disks));
-        }
-        Some(Capacity { tags, ..*capacity })
-    }
-
-    /// Removes those tags from a capacity, and reads them.
-    pub(crate) fn take_from(Capacity { tags, .. }: &mut Capacity) -> Self {
-        let later_tags =
-            tags.iter().rev().position(|tag| tag.starts_with(REPLACED_DISKS_PREFIX)).unwrap_or(0) as u8;
-        let has_shut_down = tags.extract_if(.., |tag| tag == AFTER_SHUTDOWN_TAG).count() > 0;
-        let disks = tags.extract_if(.., |tag| tag.starts_with(REPLACED_DISKS_PREFIX)).last();
-        let replaced_disks = disks.and_then(|tag| tag[REPLACED_DISKS_PREFIX.len()..].parse().ok());
-        Self { has_shut_down, replaced_disks: replaced_disks.unwrap_or(0), later_tags }
     }
 }
 

@@ -56,7 +56,7 @@ pub(super) fn check_model(dir: &Path) -> Result<()> {
     if version != env!("CARGO_PKG_VERSION") || model != Some(u64::from(seedbed_sim::MODEL_VERSION)) {
         let model = model.map_or_else(|| "unknown".into(), |model| model.to_string());
         bail!(
-            "Seedbed {version} (model {model}) wrote {}, and this is {} (model {}): all parts need the same version",
+            "Seedbed {version} (model {model}) wrote {}, and this is {} (model {}): merge the parts with the version that wrote them",
             dir.display(),
             env!("CARGO_PKG_VERSION"),
             seedbed_sim::MODEL_VERSION

@@ -88,7 +88,7 @@ check = [{ eventually = "has-leader" }]
 "#;
 
 /// Node 0 has missed the founding, and meets node 1 after that has lost its disk.
-const SECOND_FOUNDING: &str = r#"
+const TWO_EMPTY_VOTERS: &str = r#"
 run = { duration = "4s", heal = "3s", seeds = 1 }
 cluster.nodes = 3
 fault = [
@@ -103,35 +103,21 @@ check = [{ eventually = "has-leader" }]
 fn a_log_owes_no_leader_beyond_its_documented_limits() {
     let fixture = Fixture::new("claims-limits");
     for protocol in ["kv", "cache"] {
-        for (scenario, reason) in
-            [(LATE_VOTER, "left down or recovering"), (SECOND_FOUNDING, "founded a second log")]
-        {
-            fixture.write("limit.toml", format!("protocol = '{protocol}'{scenario}"));
-            let output = fixture.seedbed(["replay", "limit.toml", "--seed", "0"]);
-            assert_eq!(output.code, 0, "{output:?}");
-            assert!(output.out.contains(reason), "{output:?}");
-        }
+        fixture.write("limit.toml", format!("protocol = '{protocol}'{LATE_VOTER}"));
+        let output = fixture.seedbed(["replay", "limit.toml", "--seed", "0"]);
+        assert_eq!(output.code, 0, "{output:?}");
+        assert!(output.out.contains("left down or recovering"), "{output:?}");
     }
 }
 
 #[test]
-fn only_a_second_log_excuses_a_history() {
+fn an_erased_voter_founds_no_second_log() {
     let fixture = Fixture::new("claims-history");
     let workload = "workload = { kind = 'poisson', every = '20ms', command.keys = 1 }";
-    fixture.write("limit.toml", format!("protocol = 'kv'\n{workload}{SECOND_FOUNDING}"));
-    for (disk, line) in
-        [("everything", "? linearizable: not judged: a majority of empty"), ("unsynced", "✓ linearizable")]
-    {
-        let output = fixture.seedbed([
-            "replay",
-            "limit.toml",
-            "--seed",
-            "0",
-            "--set",
-            &format!("fault.1.disk={disk}"),
-        ]);
-        assert!(output.code == 0 && output.out.contains(line), "{output:?}");
-    }
+    fixture.write("limit.toml", format!("protocol = 'kv'\n{workload}{TWO_EMPTY_VOTERS}"));
+    let output = fixture.seedbed(["replay", "limit.toml", "--seed", "0"]);
+    assert!(output.code == 0 && output.out.contains("✓ linearizable"), "{output:?}");
+    assert!(!output.out.contains("not judged"), "{output:?}");
 }
 
 #[test]

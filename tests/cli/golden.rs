@@ -10,7 +10,7 @@ use std::path::Path;
 use crate::fixture::Fixture;
 
 /// The model version that the digests belong to.
-const MODEL_VERSION: u32 = 25;
+const MODEL_VERSION: u32 = 26;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 12] = [

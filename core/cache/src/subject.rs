@@ -7,7 +7,7 @@ use seedbed_contract::{
     Answer, Check, CommandId, Declarations, Dice, Directions, FaultKind, Findings, Gauge, Metric, NodeId,
     Observation, Probe, RequestOutcome, RunEvent, Stopwatch, Subject, Time, Turn, UnusedKey, View,
 };
-use seedbed_core_log::{self as replication, LogProbe, SECOND_LOG_REASON};
+use seedbed_core_log::{self as replication, LogProbe};
 
 use super::{Cache, Command, Config, Load, Notice, Parameters, Purge, Purges, Reply, policy};
 
@@ -279,9 +279,7 @@ impl Probe<Cache> for CacheProbe {
                 (Some(Open::Get { path, purged }), Reply::Content(number)) => {
                     self.answers += 1;
                     self.answers_after_purge += u64::from(purged > Time::ZERO);
-                    if let Some(at) = self.fetched.get(number).filter(|at| **at < purged)
-                        && !self.log.has_founded_second_log()
-                    {
+                    if let Some(at) = self.fetched.get(number).filter(|at| **at < purged) {
                         findings.violation("purged-is-gone", view.now(), || {
                             format!("{node} serves {path} of {at}, purged at {purged}")
                         });
@@ -316,9 +314,6 @@ impl Probe<Cache> for CacheProbe {
     fn not_judged(&self, check: &str, _: &dyn View<Cache>) -> Option<String> {
         if check == "purged-is-gone" && self.answers_after_purge == 0 {
             return Some("no request was answered after a purge of its path".into());
-        }
-        if check == "purged-is-gone" && self.log.has_founded_second_log() {
-            return Some(SECOND_LOG_REASON.into());
         }
         self.log.not_judged(check)
     }

@@ -9,6 +9,11 @@ pub struct Occasion {
     pub restore: Option<Restore>,
     /// Whether the operator lets the node continue without the members that do not answer: `seedbed node --alone`.
     pub is_alone: bool,
+    /// Whether the disk may have been erased at some time, so that an empty one proves no first start. A deployed node can never rule
+    /// that out. The engines of scenarios know it.
+    // Recordings hold the other fields as one value, so a protocol encodes this one by itself.
+    #[serde(skip)]
+    pub may_be_erased: bool,
 }
 
 /// A disk was written from a backup, so it lacks everything that the node did after the backup.

@@ -1,7 +1,7 @@
 //! The probe's record of lost disks, from which it tells what a group still guarantees.
 //!
 //! An entry that a voter still has on an intact disk must survive any wipe or restore. Only two cases may fork the history, because no node
-//! can recognise them: an old copy that was put back by hand while other nodes fail, and a majority of empty disks that founds a new log.
+//! can recognise them: an old copy that was put back by hand while other nodes fail, and a new log after all disks with the first one are lost.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Machine, NodeId, Time, View};
@@ -21,11 +21,10 @@ pub(super) struct DiskLosses {
     founders: Membership,
     /// The nodes that have lost data, and have not stored as much again.
     unrepaired: OrderedMap<NodeId, DataLoss>,
-    /// Whether an old copy of a disk or a second log has forked the history. Raft guarantees nothing across a fork.
+    /// Whether an old copy of a disk or a new log has forked the history. Raft guarantees nothing across a fork.
     is_forked: bool,
     /// The checks whose violations the fork has excused.
     excused: OrderedSet<&'static str>,
-    has_founded_second_log: bool,
 }
 
 /// The last entry and the term that a node's disk is known to hold.
@@ -43,8 +42,6 @@ struct DataLoss {
     is_disturbed: bool,
     /// Whether a majority of the disks was empty at some time since the loss.
     was_majority_empty: bool,
-    /// Whether all voters have lost their data at once. Then no first log is left, and clients have lost their writes.
-    is_total: bool,
     /// Whether the node has taken part without having heard of a log.
     is_founder: bool,
     rejoined_at: Option<Time>,
@@ -68,24 +65,16 @@ impl DiskLosses {
             unrepaired: OrderedMap::new(),
             is_forked: false,
             excused: OrderedSet::new(),
-            has_founded_second_log: false,
         }
     }
 
     /// Returns whether a fork that the group cannot prevent excuses a violation of `check`, and records the excuse.
     pub(super) fn excuse_if_forked(&mut self, check: &'static str, now: Time) -> bool {
-        // A holder of the first log may return at any time.
-        self.is_forked |= self.has_founded_second_log;
         self.is_forked |= self.unrepaired.values().any(|loss| loss.is_excused(now));
         if self.is_forked {
             self.excused.insert(check);
         }
         self.is_forked
-    }
-
-    /// Whether a wiped node has helped a majority of empty disks to found a log, although one may exist already.
-    pub(super) const fn has_founded_second_log(&self) -> bool {
-        self.has_founded_second_log
     }
 
     pub(super) fn has_excused(&self, check: &str) -> bool {
@@ -126,9 +115,7 @@ impl DiskLosses {
         for other in (0..view.nodes()).map(NodeId).filter(|other| view.lost_data(*other)) {
             let Some(disk) = self.disks.get_mut(other.0 as usize) else { continue };
             let mut before = std::mem::take(disk);
-            let mut is_total = self.members.electorate().ids().iter().all(|voter| view.lost_data(*voter));
             if let Some(earlier) = self.unrepaired.get(&other) {
-                is_total |= earlier.is_total;
                 before = DurableState {
                     last: before.last.max(earlier.before.last),
                     term: before.term.max(earlier.before.term),
@@ -140,7 +127,6 @@ impl DiskLosses {
                 is_old_copy,
                 is_disturbed: false,
                 was_majority_empty: false,
-                is_total,
                 is_founder: false,
                 rejoined_at: None,
             };
@@ -177,10 +163,6 @@ impl DiskLosses {
     pub(super) fn on_rejoined(&mut self, node: NodeId, has_seen_log: bool, now: Time) {
         if let Some(loss) = self.unrepaired.get_mut(&node) {
             loss.is_founder |= !has_seen_log;
-            // The probe may not know yet of the entries that a leader has stored.
-            let had_log = self.disks.iter().chain([&loss.before]).any(|disk| disk.term > 0);
-            self.has_founded_second_log |=
-                had_log && loss.is_founder && loss.was_majority_empty && !loss.is_old_copy && !loss.is_total;
             loss.rejoined_at.get_or_insert(now);
         }
     }

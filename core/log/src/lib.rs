@@ -89,10 +89,7 @@ mod subject;
 mod tests;
 
 #[doc(hidden)]
-pub use self::{
-    probe::SECOND_LOG_REASON,
-    signals::{SIGNAL_KIND, signal_kind},
-};
+pub use self::signals::{SIGNAL_KIND, signal_kind};
 pub use embedding::{CommandOf, Embedded, EmbedsLog, MessageOf, Stepped};
 pub use entry::{Asker, Entry, Payload, Request};
 pub use group::{Group, Origin, ROLES};

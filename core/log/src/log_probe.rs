@@ -99,13 +99,6 @@ impl<M: Machine> LogProbe<M> {
         self.conditions.holds(condition, stepped, &LogView { view, hosts: view.nodes() }, scan)
             || self.watched.as_ref().is_some_and(|watched| watched.probe.is_waived(condition))
     }
-
-    /// Whether a majority of empty disks has founded a second log, which lacks the entries that the first one has acknowledged.
-    #[must_use]
-    #[doc(hidden)]
-    pub fn has_founded_second_log(&self) -> bool {
-        self.watched.as_ref().is_some_and(|watched| watched.probe.losses.has_founded_second_log())
-    }
 }
 
 impl<M: Machine> WatchedLog<M> {

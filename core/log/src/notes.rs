@@ -23,6 +23,8 @@ enum Note {
     History(DiskHistory),
     /// The circumstances of one start, which the driver supplies.
     Occasion(Occasion),
+    /// The same if the disk [may have been erased](Occasion::may_be_erased).
+    OccasionOfUnprovenDisk(Occasion),
 }
 
 /// A note, and the generation under whose tag it is stored.
@@ -84,6 +86,10 @@ impl Notes {
                     notes.occasion = occasion;
                     continue;
                 }
+                Note::OccasionOfUnprovenDisk(occasion) => {
+                    notes.occasion = Occasion { may_be_erased: true, ..occasion };
+                    continue;
+                }
             }
             notes.oldest.get_or_insert(generation);
         }
@@ -103,7 +109,8 @@ impl<E> Record<E> {
     /// [`Protocol::start_record`](seedbed_contract::Protocol::start_record).
     #[must_use]
     pub fn of_occasion(occasion: Occasion) -> Option<Self> {
-        Self::from_note(NoteRecord { generation: 0, note: Note::Occasion(occasion) })
+        let note = if occasion.may_be_erased { Note::OccasionOfUnprovenDisk } else { Note::Occasion };
+        Self::from_note(NoteRecord { generation: 0, note: note(occasion) })
     }
 
     fn from_note(record: NoteRecord) -> Option<Self> {

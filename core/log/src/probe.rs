@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use seedbed_contract::leadership::Leadership;
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::ready::LINEARIZABLE;
 use seedbed_contract::{
     Check, CommandId, Findings, Machine, Metric, NodeId, Observation, Probe, Stopwatch, Time, View,
 };
@@ -47,9 +46,6 @@ pub const METRICS: &[Metric] = &[
 const fn check(name: &'static str, about: &'static str) -> Check {
     Check { name, about }
 }
-
-/// The reason why checks that rest on acknowledged entries are not judged after a second log was founded.
-pub const SECOND_LOG_REASON: &str = "a majority of empty disks has founded a second log";
 
 /// The safety properties of every group.
 pub const PROMISES: &[Check] = &[
@@ -149,7 +145,6 @@ const FULL_SCAN_NODES_MAX: u32 = 16;
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 struct WaiverInputs {
     is_awaiting_recovery: bool,
-    has_detected_fork: bool,
     members_since: u64,
 }
 
@@ -290,7 +285,6 @@ impl<M: Machine> GroupProbe<M> {
             | Observation::Command { node, .. } => Some(node),
             _ => None,
         };
-        let had_second_log = self.losses.has_founded_second_log();
         match what {
             Observation::Sent { from, to, message } => {
                 if matches!(message, Message::Returned) {
@@ -322,10 +316,9 @@ impl<M: Machine> GroupProbe<M> {
             Observation::Healed => self.is_minority_down = is_minority_down(view),
             _ => {}
         }
-        if self.is_minority_down || self.losses.has_founded_second_log() {
-            let is_news = had_second_log != self.losses.has_founded_second_log();
+        if self.is_minority_down {
             let is_small = view.nodes() <= FULL_SCAN_NODES_MAX;
-            self.update_waivers(if is_news || is_small { None } else { actor }, view);
+            self.update_waivers(if is_small { None } else { actor }, view);
         }
     }
 
@@ -344,14 +337,8 @@ impl<M: Machine> GroupProbe<M> {
                 .zip(&mut self.waiver_inputs)
                 .for_each(|(node, known)| *known = waiver_inputs_of(node, view));
         }
-        if self.is_minority_down && lacks_quorum(view) {
+        if lacks_quorum(view) {
             self.waive_conditions("too many voters are left down or recovering");
-        }
-        // No node can prevent that fork. It is right that the holders of different logs refuse each other.
-        if self.losses.has_founded_second_log()
-            && live_replicas(view).any(|(_, state)| has_detected_fork(state))
-        {
-            self.waive_conditions(SECOND_LOG_REASON);
         }
     }
 
@@ -378,10 +365,7 @@ impl<M: Machine> GroupProbe<M> {
 
     pub(super) fn why_not_judged(&self, check: &str) -> Option<String> {
         if self.losses.has_excused(check) {
-            return Some("an old copy of a disk, or a majority of empty ones, has forked the log".into());
-        }
-        if check == LINEARIZABLE.name && self.losses.has_founded_second_log() {
-            return Some(SECOND_LOG_REASON.into());
+            return Some("an old copy of a disk, or the loss of all copies, has forked the log".into());
         }
         self.cases.why_no_cases(check).or_else(|| self.unjudged.get(check).copied()).map(String::from)
     }
@@ -806,17 +790,12 @@ fn waiver_inputs_of<M: Machine>(node: NodeId, view: &dyn View<Group<M>>) -> Opti
     let state = view.state(node)?;
     Some(WaiverInputs {
         is_awaiting_recovery: is_awaiting_recovery(state),
-        has_detected_fork: has_detected_fork(state),
         members_since: state.members.current_index(),
     })
 }
 
 fn is_awaiting_recovery<M: Machine>(state: &Group<M>) -> bool {
-    state.is_recovering() || state.has_missed_founding()
-}
-
-fn has_detected_fork<M: Machine>(state: &Group<M>) -> bool {
-    state.foreigner.is_some() || state.halted == Some(super::Refusal::Contradicted)
+    state.is_recovering() || state.needs_all_voters()
 }
 
 fn is_minority_down<M: Machine>(view: &dyn View<Group<M>>) -> bool {

@@ -8,8 +8,9 @@
 //!
 //! Two cases deviate. If no majority of the voters is whole, as after the restore of a cluster, nobody could lead and hand
 //! out the entries. A node that has its answers then votes, but only for a candidate that holds all that it was told of. And
-//! a first start looks like a lost disk, so a majority founds a new log if none of it has ever seen one. Unless all
-//! voters answer, its nodes must be at their first start together.
+//! a first start looks like a lost disk, so a node founds a new log only when all voters have answered that they know none. A
+//! majority is enough if the operator says so, or if a scenario's engine knows that the node's disk was never erased. Its nodes
+//! must then be at their first start together.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Machine, NodeId, Occasion, Restore, Time};
@@ -103,10 +104,11 @@ impl<M: Machine> Group<M> {
         self.history.trust == RecordedTrust::Recovering { has_seen_log: true }
     }
 
-    /// Whether the node has an empty disk, and others have agreed to found a log without it.
-    pub(super) fn has_missed_founding(&self) -> bool {
+    /// Whether the node has an empty disk, and needs the answers of all voters: it may have been erased, or others have agreed to
+    /// found a log without it.
+    pub(super) fn needs_all_voters(&self) -> bool {
         let DiskTrust::Recovering(recovery) = &self.standing else { return false };
-        recovery.answers.keys().any(|node| recovery.is_earlier_founder(*node))
+        self.occasion.may_be_erased || recovery.answers.keys().any(|node| recovery.is_earlier_founder(*node))
     }
 
     pub(super) fn has_seen_log(&self) -> bool {
@@ -164,8 +166,9 @@ impl<M: Machine> Group<M> {
             let is_founder = |node: NodeId| {
                 node == self.me || recovery.answers.contains_key(&node) && !recovery.is_earlier_founder(node)
             };
-            let has_founders =
-                self.occasion.is_alone || self.recovery_peers_of(members).is_quorum(is_founder);
+            // A node whose own start is a first one may count an erased disk here. That one still gives no vote, so no log begins.
+            let has_founders = self.occasion.is_alone
+                || !self.occasion.may_be_erased && self.recovery_peers_of(members).is_quorum(is_founder);
             if (tally.is_complete || tally.has_majority && has_founders) && !self.awaits_first_host(recovery)
             {
                 self.end_recovery(Position::default(), cx);
@@ -233,7 +236,8 @@ impl<M: Machine> Group<M> {
         let silent = if silent.is_empty() { "the other nodes".into() } else { silent.join(", ") };
         if !self.is_recovering() {
             return Some(format!(
-                "there is no leader: no majority of the voters can be reached. The disk is empty, and the node waits for {silent}"
+                "there is no leader. The disk is empty, and the node waits for {silent}, which may hold a log. A new cluster begins when \
+                 all its voters have started. If they are permanently gone, start a majority with `seedbed node --alone`"
             ));
         }
         let tally = self.tally_answers(recovery, members, Time::MAX);

@@ -222,9 +222,10 @@ impl Opened {
         }
     }
 
-    /// Lets the protocol know of a restore, and of the option `--alone`.
-    fn tell_occasion(&mut self, is_alone: bool) {
-        let occasion = Occasion { restore: self.restore, is_alone };
+    /// Lets the protocol know of a restore, of the option `--alone`, and that only a scenario vouches for an empty disk.
+    fn tell_occasion(&mut self, plan: &NodePlan) {
+        let occasion =
+            Occasion { restore: self.restore, is_alone: plan.alone, may_be_erased: plan.scenario.is_none() };
         if occasion != Occasion::default() {
             self.store.log.extend((self.runner.start_record)(occasion).map(|record| (Tag(0), record)));
         }
@@ -237,7 +238,7 @@ impl Opened {
         is_first: bool,
         shared: &Shared<'_>,
     ) -> Result<HostedNode, ServeError> {
-        self.tell_occasion(shared.plan.alone);
+        self.tell_occasion(shared.plan);
         let versions = self.versions();
         self.warn_of_unreadable(shared.log);
         let Self {

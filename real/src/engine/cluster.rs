@@ -6,7 +6,7 @@ use std::time::{Duration as Span, Instant};
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{
     ActiveFault, BlobId, BlobState, CommandId, Context, Dice, Input, Keys, Life, NodeId, Observation,
-    Protocol, Purpose, Subject, Time, View,
+    Occasion, Protocol, Purpose, Subject, Time, View,
 };
 use seedbed_runner::common::remarks::warn_of_results;
 use seedbed_runner::execution::observer::Observer;
@@ -53,6 +53,8 @@ pub(super) struct Member<P: Protocol> {
     pause: PauseFlag,
     /// Whether its last life has ended with a crash of its process alone.
     was_killed: bool,
+    /// Whether its disk was erased in any life.
+    was_erased: bool,
     pub(super) disk_view: DiskView,
     /// Until when its disk does nothing, and whether it is full: it stays so from life to life.
     stalled_until: Option<Instant>,
@@ -103,6 +105,7 @@ impl<P: Subject> Cluster<P> {
             skew,
             pause: PauseFlag::default(),
             was_killed: false,
+            was_erased: false,
             disk_view: DiskView::default(),
             stalled_until: None,
             is_full: false,
@@ -206,7 +209,8 @@ impl<P: Subject> Cluster<P> {
             member.phase = Phase::Starting { crash: None };
             member.pause = PauseFlag::default();
             member.was_killed = false;
-            self.lives.begin(node, member.next_life, member.skew, peers, member.pause.clone());
+            let occasion = Occasion { may_be_erased: member.was_erased, ..Occasion::default() };
+            self.lives.begin(node, member.next_life, occasion, member.skew, peers, member.pause.clone());
         }
     }
 
@@ -339,7 +343,7 @@ impl<P: Subject> Cluster<P> {
             if let Err(error) = std::fs::remove_dir_all(store) {
                 (self.lives.on_failure)(node, format!("cannot empty its disk: {error}"));
             }
-            member.disk_view.is_replaced = true;
+            (member.disk_view.is_replaced, member.was_erased) = (true, true);
         }
         self.tally.crashes += u64::from(was_up);
         self.gone(node, observer);

@@ -8,7 +8,7 @@ use std::sync::mpsc::Sender;
 use std::time::{Duration as Span, Instant};
 
 use seedbed_contract::policy::Policies;
-use seedbed_contract::{Duration, Keys, Life, NodeId, Purpose, Subject, Tag};
+use seedbed_contract::{Duration, Keys, Life, NodeId, Occasion, Purpose, Subject, Tag};
 use seedbed_sim::distribution::Distribution;
 use seedbed_transport::Limits;
 use seedbed_transport::clock::Skew;
@@ -72,6 +72,7 @@ impl<P: Subject> Lives<P> {
         &self,
         node: NodeId,
         number: u32,
+        occasion: Occasion,
         skew: Skew,
         peers: BTreeSet<NodeId>,
         pause: PauseFlag,
@@ -111,15 +112,18 @@ impl<P: Subject> Lives<P> {
             peers,
         };
         let (network, record) = (self.network.clone(), self.record.clone());
+        let start_record =
+            (occasion != Occasion::default()).then(|| host::encoded_start_record::<P>(occasion)).flatten();
         let future = async move {
             let tell = |life, event| {
                 // The run may be over.
                 let _ = news.send(NodeEvent::now::<P>(node, life, event));
             };
-            let (link, opened, faults) = match foundation.lay().await {
+            let (link, mut opened, faults) = match foundation.lay().await {
                 Ok(parts) => parts,
                 Err(error) => return tell(Life(number), Event::NotBegun(error)),
             };
+            opened.log.extend(start_record.map(|record| (Tag(0), record)));
             let life = opened.life;
             let recorder = record.map(|(folder, about)| Recorder::create(&folder, node, life, about));
             let watch = match recorder.transpose() {

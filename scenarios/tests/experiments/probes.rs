@@ -253,7 +253,7 @@ check = [{ eventually = "repaired" }]"#;
 }
 
 #[test]
-fn acknowledged_tasks_are_not_judged_after_a_second_founding() {
+fn acknowledged_tasks_outlive_two_empty_hubs() {
     let text = r#"protocol = "scheduler"
 params.replicas = 3
 network.latency = "1ms"
@@ -269,7 +269,7 @@ fault = [
         assert!(findings.violations.is_empty(), "{:?}", findings.violations);
         !unjudged::of(&findings).contains_key("nothing-acknowledged-is-lost")
     };
-    assert_eq!(["everything", "unsynced"].map(is_judged), [false, true]);
+    assert_eq!(["everything", "unsynced"].map(is_judged), [true, true]);
 }
 
 #[test]

@@ -46,10 +46,12 @@ impl<P: Protocol> World<P> {
         self.preload_disk(node);
         let disk = self.rare_of(node).and_then(|rare| rare.disk.as_ref());
         let mut log = disk.map_or_else(Vec::new, |disk| disk.log());
-        if let Some(restore) = disk.and_then(|disk| disk.restore) {
-            log.extend(P::start_record(Occasion { restore: Some(restore), is_alone: false }));
-        }
         let replacements = disk.map_or(0, |disk| disk.replacements + u32::from(disk.is_replaced));
+        let restore = disk.and_then(|disk| disk.restore);
+        let occasion = Occasion { restore, is_alone: false, may_be_erased: replacements > 0 };
+        if occasion != Occasion::default() {
+            log.extend(P::start_record(occasion));
+        }
         if replacements > 0 {
             log.extend(P::record_of_replaced_disks(replacements));
             self.disk(node).replacements = replacements;

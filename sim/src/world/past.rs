@@ -10,8 +10,8 @@ use std::sync::Arc;
 use foldhash::quality::FixedState;
 use hashbrown::HashMap;
 use seedbed_contract::{
-    Blob, BlobInput, Context, Dice, Effect, EffectOf, Input, InputOf, Keys, Life, Members, NodeId, Protocol,
-    Tag, Time,
+    Blob, BlobInput, Context, Dice, Effect, EffectOf, Input, InputOf, Keys, Life, Members, NodeId, Occasion,
+    Protocol, Tag, Time,
 };
 
 use super::effects::SENDS_BITS;
@@ -258,8 +258,14 @@ impl<P: Protocol> Replaying<P> {
     }
 
     fn start(&mut self, node: NodeId, log: &[P::Record], watch: &mut dyn Watch<P>) {
-        let tag = |record| self.tags.get(&FixedState::default().hash_one(record)).copied().unwrap_or(UNKNOWN);
-        let log: Vec<_> = log.iter().map(|record| (tag(record), record.clone())).collect();
+        let hash = |record: &P::Record| FixedState::default().hash_one(record);
+        let tag = |record| self.tags.get(&hash(record)).copied().unwrap_or(UNKNOWN);
+        // The driver adds this record to each start of a deployed node. It was not on the disk, which may have been empty.
+        let of_driver = [false, true].map(|is_alone| {
+            P::start_record(Occasion { restore: None, is_alone, may_be_erased: true }).as_ref().map(hash)
+        });
+        let stored = log.iter().filter(|record| !of_driver.contains(&Some(hash(record))));
+        let log: Vec<_> = stored.map(|record| (tag(record), record.clone())).collect();
         self.has_older_data |= log.iter().any(|(tag, _)| *tag == UNKNOWN);
         self.world.disk(node).set_log(log);
         watch.up(&self.world, node, self.world.slots[node.0 as usize].life());

@@ -8,10 +8,12 @@ use super::network::{Network, at_once};
 use crate::disk_trust::VoteFloor;
 use crate::{Command, Flaw, Outcome, Parameters, Refusal, Timer};
 
-const ALONE: Occasion = Occasion { restore: None, is_alone: true };
+const ALONE: Occasion = Occasion { restore: None, is_alone: true, may_be_erased: true };
+/// As each start of a deployed node.
+const UNPROVEN: Occasion = Occasion { is_alone: false, ..ALONE };
 
 fn restored(version_floor: u64) -> Occasion {
-    Occasion { restore: Some(Restore { id: version_floor, version_floor }), is_alone: false }
+    Occasion { restore: Some(Restore { id: version_floor, version_floor }), ..UNPROVEN }
 }
 
 impl Network {
@@ -314,12 +316,31 @@ fn the_holder_tells_two_leaders_of_one_term_apart_by_entries_and_by_states() {
     }
 }
 
+/// In a cluster, no node knows more. In a scenario, node 2 knows that it has never started.
 #[test]
-fn a_wiped_voter_beside_one_that_never_started_founds_a_log_which_the_holder_refuses() {
+fn empty_voters_wait_for_the_holder_of_the_log() {
+    for of_second in [UNPROVEN, Occasion::default()] {
+        let (mut network, _) = Network::with_a_bare_majority(3, at_once());
+        network.nodes[1].disk.clear();
+        network.nodes[2].disk.clear();
+        network.start_on(1, UNPROVEN);
+        network.start_on(2, of_second);
+        network.settle();
+        assert_eq!(network.leader(), None);
+        assert!(network.node(1).unready().unwrap().contains("waits for n0"));
+        network.start_all([0]);
+        assert_eq!([network.list(1), network.list(2)], [[1, 7]; 2]);
+    }
+}
+
+#[test]
+fn empty_voters_that_go_alone_found_a_log_which_the_holder_refuses() {
     let (mut network, _) = Network::with_a_bare_majority(3, at_once());
     network.nodes[1].disk.clear();
     network.nodes[2].disk.clear();
-    network.start_all([1, 2]);
+    network.start_on(1, ALONE);
+    network.start_on(2, ALONE);
+    network.settle();
     assert_eq!(network.list(1), [0; 0]);
     network.start_all([0]);
     assert_way_back(network, Refusal::OtherLog, &[1, 7]);

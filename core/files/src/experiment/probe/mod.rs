@@ -18,7 +18,7 @@ use seedbed_contract::{
     BlobId, BlobState, Check, CommandId, Directions, Findings, Metric, NodeId, Observation, Probe, RunEvent,
     Stopwatch, Time, View,
 };
-use seedbed_core_log::{LogProbe, SECOND_LOG_REASON};
+use seedbed_core_log::LogProbe;
 
 use self::availability::Availability;
 use self::cases::Cases;
@@ -449,7 +449,6 @@ impl Probe<Files> for FilesProbe {
         let reason = match check {
             "no-file-lost" if self.has_destroyed_file => DESTROYED,
             _ if counted.cases == 0 => counted.missing,
-            "downloads-are-right" if self.log.has_founded_second_log() => SECOND_LOG_REASON,
             "downloads-are-right" if self.cases.real_reads > 0 => {
                 "the probe cannot follow the downloads of a real gateway"
             }
@@ -662,10 +661,7 @@ impl FilesProbe {
             (Command::Download(name) | Command::DownloadAs(name, _), &Reply::Downloaded(seed, digest)) => {
                 self.cases.downloads += 1;
                 let mut sizes = self.sizes.get(&(name.clone(), seed)).into_iter().flat_map(OrderedSet::iter);
-                // Two catalogues give the same numbers to different contents.
-                if !sizes.any(|size| self.content(seed, *size).digest() == digest)
-                    && !self.log.has_founded_second_log()
-                {
+                if !sizes.any(|size| self.content(seed, *size).digest() == digest) {
                     findings.violation("downloads-are-right", view.now(), || {
                         format!("nobody has uploaded this content as {name}")
                     });

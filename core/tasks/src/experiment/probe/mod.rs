@@ -26,7 +26,6 @@ use seedbed_contract::cached_condition::{CachedCondition, Scan, Summary};
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Duration, Findings, NodeId, Observation, Probe, RunEvent, Time, View};
 use seedbed_core_elections as election;
-use seedbed_core_log::SECOND_LOG_REASON;
 use seedbed_core_log::{self as replication, LogProbe};
 
 use crate::cluster::hub_node::node;
@@ -493,7 +492,7 @@ impl ClusterProbe {
         // A hub reports only what is committed. So only one that keeps nothing on disk may take an end back.
         if let Some(task) = self.tasks.reopened(hub) {
             if self.config.parameters.durable {
-                self.report_loss("accepted-once", now, findings, || {
+                findings.violation("accepted-once", now, || {
                     format!("task {} had ended, and the hub that begins to lead does not know that", task.0)
                 });
             } else {
@@ -516,9 +515,7 @@ impl ClusterProbe {
             if self.config.is_replicated() && self.ended.get(&task) == Some(&stage) {
                 return;
             }
-            self.report_loss("accepted-once", now, findings, || {
-                format!("task {} ends twice: {stage:?}", task.0)
-            });
+            findings.violation("accepted-once", now, || format!("task {} ends twice: {stage:?}", task.0));
         }
         if self.config.is_replicated() && stage.is_final() {
             self.ended.insert(task, stage);
@@ -534,8 +531,7 @@ impl ClusterProbe {
             self.workflows.ended(task, stage, ended_at, &self.roster, now, findings);
         }
         if self.tasks.is_wrong(task) && self.roster.saboteurs.is_empty() {
-            // A second log uses the numbers of copies again.
-            self.report_loss("accepted-answers-are-right", now, findings, || {
+            findings.violation("accepted-answers-are-right", now, || {
                 format!("the accepted answer of task {} is wrong, although no worker lies", task.0)
             });
         }
@@ -575,7 +571,7 @@ impl ClusterProbe {
             if stage.is_final()
                 && let Some(before) = self.told.insert(task, stage).filter(|before| *before != stage)
             {
-                self.report_loss("nothing-acknowledged-is-lost", now, findings, || {
+                findings.violation("nothing-acknowledged-is-lost", now, || {
                     format!("clients were told two ends of task {}: {before:?} and {stage:?}", task.0)
                 });
             }
@@ -590,33 +586,18 @@ impl ClusterProbe {
         }
     }
 
-    /// The hubs lack or contradict what they have decided. No hub can prevent that if a majority of their disks was empty.
-    fn report_loss(
-        &mut self,
-        check: &'static str,
-        now: Time,
-        findings: &mut Findings,
-        message: impl FnOnce() -> String,
-    ) {
-        if self.log.has_founded_second_log() {
-            self.unjudged.insert(check, SECOND_LOG_REASON);
-        } else {
-            findings.violation(check, now, message);
-        }
-    }
-
     /// Compares the hub's state with the replies that clients received.
     fn compare(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
         if hub.submitted() < self.acknowledged {
             let (told, known) = (self.acknowledged, hub.submitted());
-            self.report_loss("nothing-acknowledged-is-lost", now, findings, || {
+            findings.violation("nothing-acknowledged-is-lost", now, || {
                 format!("clients were told of {told} tasks, and the hub knows of {known}")
             });
         }
         let differs =
             |(task, stage): &(&TaskId, &TaskStage)| hub.stage(**task).is_some_and(|now| now != **stage);
         if let Some((&task, &stage)) = self.told.iter().find(differs) {
-            self.report_loss("nothing-acknowledged-is-lost", now, findings, || {
+            findings.violation("nothing-acknowledged-is-lost", now, || {
                 format!("a client was told that task {} is {}, but it is not", task.0, stage.name())
             });
         }

@@ -166,7 +166,7 @@ impl Load {
         match self.args.peer {
             Peer::Seedbed => self.http(
                 "POST",
-                "/api/v1/collections/load/bulk",
+                "/api/v1/collections/load/bulk?copies=1",
                 "application/x-ndjson",
                 &documents.join("\n"),
             ),
@@ -178,11 +178,11 @@ impl Load {
     }
 
     fn path(&self, number: u64) -> String {
-        let folder = match self.args.peer {
-            Peer::Seedbed => "/api/v1/collections/load/documents",
-            _ => "/load",
-        };
-        format!("{folder}/{}", id(number))
+        match self.args.peer {
+            // The other systems do not wait for a replica either.
+            Peer::Seedbed => format!("/api/v1/collections/load/documents/{}?copies=1", id(number)),
+            _ => format!("/load/{}", id(number)),
+        }
     }
 
     fn http(&self, method: &str, path: &str, kind: &str, body: &str) -> String {

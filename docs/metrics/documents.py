@@ -484,7 +484,16 @@ def _meetings(run: Run) -> list[Any]:
 
 @lru_cache(1)
 def _superseded(run: Run) -> set[str]:
-    return {it.write for it in _meetings(run) if not all(_covers(_seen_by(run, it, winner), it.write) for winner in _winners(it))}
+    meetings = (it for it in _meetings(run) if not _still_counts(it))
+    return {it.write for it in meetings if not all(_covers(_seen_by(run, it, winner), it.write) for winner in _winners(it))}
+
+
+def _still_counts(pair: Any) -> bool:
+    """Whether a write has only added to counters, which have a number and its writer's sum. No concurrent number defeats it."""
+    if pair.epoch_there != pair.epoch:
+        return False
+    sums = {path for path, dot in json.loads(pair.dots) if _covers(dot, pair.write)}
+    return set(json.loads(pair.paths)) <= sums & json.loads(pair.stamps_there).keys()
 
 
 def _is_within(path: str, above: str) -> bool:

@@ -17,7 +17,7 @@ const GOLDEN: [(&str, &[&str]); 12] = [
     ("cloud", &["0b2cdb95201e5db0", "108d0247c7788196", "799cc759be704fbb", "f023c2e9b3f132ba"]),
     ("raft", &["4e5d0461a45abd8a", "3b2d742bd3a8e83e"]),
     ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "eab2fdd2847bb395", "f7932848f6abc997"]),
-    ("documents", &["7a167f2db40ccf42", "c70a8e60a622d45b", "32fa70de986d5fe8", "a7cb5c5548bb30aa"]),
+    ("documents", &["8f35dc9d8a14ebf2", "febcaf47a0961f6c", "b75caa9e5bab3e8b", "38a2cac51a6e0d00"]),
     ("chunks", &["7868a4348c4d92bc", "ae3344177db26ae7"]),
     ("network", &["50314072305290e1", "7a3511178de77cbd"]),
     ("clocks", &["ab3e5b10a445599b", "5517e287b29852d4"]),

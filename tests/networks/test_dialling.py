@@ -21,8 +21,8 @@ def assert_sync(nodes: list[Node], label: str) -> None:
     """Each of these nodes writes a document, and gets those of the others."""
     paths = [f"{DOCUMENTS}/{label}-{number}" for number in range(len(nodes))]
     for node, path in zip(nodes, paths, strict=True):
-        assert node.ask("PUT", "collections/notes", {}).status in (CREATED, EXISTS)
-        assert node.ask("PUT", path, {"v": 1}).status == 201
+        assert node.ask("PUT", "collections/notes?copies=1", {}).status in (CREATED, EXISTS)
+        assert node.ask("PUT", f"{path}?copies=1", {"v": 1}).status == 201
     wait_for("all documents everywhere", lambda: all(node.ask("GET", path).status == 200 for node in nodes for path in paths))
 
 
@@ -119,5 +119,5 @@ def test_a_joined_node_has_a_token_of_its_own():
         for node, own in tokens.items():
             for token in tokens.values():
                 node.token = token
-                status = node.ask("PUT", "collections/notes", {}).status
+                status = node.ask("PUT", "collections/notes?copies=1", {}).status
                 assert status in ((CREATED, EXISTS) if token is own else (401,))

@@ -3,6 +3,7 @@
 import base64
 import concurrent.futures
 import os
+import random
 import time
 
 from deployment import cluster, wait_for
@@ -10,6 +11,42 @@ from load import closed_loop, documents
 from shaping import Shape
 
 NOTES = "collections/notes"
+
+
+def test_default_writes_at_any_replica_act_like_one_store_and_are_taken_without_a_majority():
+    with cluster("documents") as store:
+        assert store.nodes[0].ask("PUT", f"{NOTES}?copies=3", {"fields": {"/n": "counter"}}).status == 201
+        draw, stock = random.Random(1), None
+        path = f"{NOTES}/documents/stock"
+        for _ in range(200):
+            number = draw.randrange(100)
+            method, body, after = draw.choice(
+                [
+                    ("PUT", {"n": number}, number),
+                    ("PATCH", {"n": number}, number),
+                    ("PATCH", {"n": {"$add": 1}}, (stock or 0) + 1),
+                    ("DELETE", None, None),
+                ]
+            )
+            status = draw.choice(store.nodes).ask(method, path, body).status
+            is_refused = stock is None and method != "PUT"
+            assert status == 404 if is_refused else status in (200, 201, 202, 204)
+            stock = stock if is_refused else after
+            if status == 202:
+                # A busy machine has kept the others from answering. The model holds again once all have the write.
+                for node in store.nodes:
+                    wait_for("a quorum", lambda node=node: node.ask("GET", f"{path}?copies=3").status in (200, 404))
+                stock = store.nodes[0].ask("GET", path).json().get("n")
+        assert store.nodes[0].ask("GET", f"{path}?copies=3").json().get("n") == stock
+
+        alone, *others = store.nodes
+        for node in others:
+            node.kill()
+        assert alone.ask("PUT", path, {"n": 7}).status == 202
+        added = store.seedbed("docs", "patch", "notes", "stock", '{"n": {"$add": 1}}', at=[alone])
+        assert "no majority has confirmed" in added.stderr
+        assert store.seedbed("docs", "patch", "notes", "stock", '{"a": 1}', "--copies", 1, at=[alone]).stderr == ""
+        assert alone.ask("GET", path).json() == {"_id": "stock", "a": 1, "n": 8}
 
 
 def test_many_distant_clients_never_stop_each_other():

@@ -73,5 +73,5 @@ def test_a_copy_of_a_replica_is_refused(number):
         # Another member may have refused the copy, and the news of that takes a moment.
         warning = f"n{number} was started a second time"
         wait_for("a warning in the status", lambda: warning in deployment.seedbed("status", at=[nodes[1]], status=None).stdout)
-        assert original.ask("PUT", "collections/notes", {}).status == 201
+        assert original.ask("PUT", "collections/notes?copies=3", {}).status == 201
         assert original.ask("PUT", "collections/notes/documents/a?copies=3", {"v": 1}).status == 201

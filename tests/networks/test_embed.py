@@ -154,7 +154,7 @@ def test_an_application_collects_tombstones_once_its_lost_peers_are_revoked(site
     def has_tombstones(count: int) -> bool:
         return bool(re.search(rf"\nseedbed_documents_tombstones\S* {count}\n", desk.ask("GET", "/metrics").body.decode()))
 
-    assert desk.ask("POST", "collections/notes/delete-matching", {"text": "tea"}).status == 200
+    assert desk.ask("POST", "collections/notes/delete-matching", {"text": "tea"}).status == 202
     wait_for("the tombstone", lambda: has_tombstones(1))
     for peer in "n1", "n2":
         site.seedbed("key", "revoke", peer, at=[desk], status=None)

@@ -75,7 +75,7 @@ def has_reported_trouble(deployment: Deployment) -> bool:
 
 
 def create_notes(deployment: Deployment) -> None:
-    assert deployment.nodes[0].ask("PUT", "collections/notes", {}).status in STORED
+    assert deployment.nodes[0].ask("PUT", "collections/notes?copies=1", {}).status in STORED
     wait_for("the collection", lambda: all(node.ask("GET", "collections/notes").status == 200 for node in deployment.nodes))
 
 

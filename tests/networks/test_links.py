@@ -17,7 +17,7 @@ def test_documents_pass_a_chunk_that_crawls():
         def write(name):
             return node.ask("PUT", f"collections/notes/documents/{name}?copies=2", {"v": 1}).status in (200, 201)
 
-        wait_for("a collection", lambda: node.ask("PUT", "collections/notes", {}).status in (200, 201))
+        wait_for("a collection", lambda: node.ask("PUT", "collections/notes", {}).status in (201, 202))
         wait_for("a second replica", lambda: write("first"))
         network.shape = Shape(megabits=2)
         before = network.bytes_carried

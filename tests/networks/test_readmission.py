@@ -47,12 +47,12 @@ class Site:
             node.kill()
 
     def revoke_after_offline_writes(self) -> None:
-        assert self.first.ask("PUT", "collections/things", {}).status == 201
+        assert self.first.ask("PUT", f"collections/things?copies={len(self.nodes)}", {}).status == 201
         for name in "kept", "patched", "deleted":
             assert self.first.ask("PUT", f"{DOCUMENTS}/{name}?copies={len(self.nodes)}", {"f": 0}).status == 201
         self.stop(*self.nodes[:-1])
-        assert self.returning.ask("PATCH", f"{DOCUMENTS}/patched", {"f": 1}).status == 200
-        assert self.returning.ask("PUT", f"{DOCUMENTS}/offline", {"f": 1}).status == 201
+        assert self.returning.ask("PATCH", f"{DOCUMENTS}/patched", {"f": 1}).status == 202
+        assert self.returning.ask("PUT", f"{DOCUMENTS}/offline", {"f": 1}).status == 202
         self.stop(self.returning)
         self.start(*self.nodes[:-1])
         self.deployment.wait_until_ready()

@@ -114,7 +114,7 @@ impl Client {
         let status = self.ask(method, path, body);
         let fate = self.log.entry(key).or_default();
         match status {
-            Some(200 | 201 | 204) => {
+            Some(200 | 201 | 202 | 204) => {
                 *fate = Fate { acknowledged: state, unanswered: Vec::new() };
                 self.written += 1;
             }
@@ -272,10 +272,10 @@ fn check(fixture: &Fixture, clients: &[Client]) -> usize {
 fn what_was_acknowledged_is_on_every_replica_after_kills_and_cuts() {
     let mut fixture = Fixture::up_with("documents", "three", THREE, &[]);
     let first = Client::new(&fixture, 0, NOBODY);
-    assert_eq!(first.ask("PUT", "", &Value::Null), Some(201));
+    assert_eq!(first.ask("PUT", "?copies=1", &Value::Null), Some(201));
     for number in 0..SHARED {
         let path = format!("/documents/{}", id(NOBODY, number));
-        assert_eq!(first.ask("PUT", &path, &json!({})), Some(201));
+        assert_eq!(first.ask("PUT", &format!("{path}?copies=1"), &json!({})), Some(201));
     }
     within("the documents on all replicas", || {
         (0..NODES)

@@ -239,7 +239,7 @@ fn clients_get_the_reason_for_a_refusal_and_the_name_of_a_download() {
 fn a_write_that_a_stopping_node_has_taken_gets_504() {
     let mut fixture = Fixture::up_with("requests-stop", "cloud", "nodes = 2\n[service.documents]", &[]);
     let admin = Client::of(&fixture, 0, ADMIN);
-    within("a collection", || (admin.status("PUT /api/v1/collections/shop") == 201).then_some(()));
+    within("a collection", || (admin.status("PUT /api/v1/collections/shop?copies=1") == 201).then_some(()));
     fixture.kill(1);
     thread::scope(|scope| {
         // It waits for a second copy, which cannot come.

@@ -291,7 +291,7 @@ impl Subject for Replica {
     }
 
     fn answer(reply: &Reply) -> Answer {
-        match reply {
+        match reply.of_coordinator() {
             Reply::Refused(Refusal::NoSuchDocument) => Answer::Done,
             Reply::Refused(_) | Reply::FewerCopies { .. } => Answer::Failed,
             Reply::WrittenEach(results) if results.iter().any(Result::is_err) => Answer::Failed,
@@ -300,7 +300,7 @@ impl Subject for Replica {
     }
 
     fn failure_reason(reply: &Reply) -> Option<String> {
-        match reply {
+        match reply.of_coordinator() {
             Reply::Refused(refusal) => Some(reason_of(refusal)),
             Reply::WrittenEach(results) => {
                 results.iter().find_map(|result| result.as_ref().err()).map(reason_of)

@@ -167,6 +167,8 @@ impl std::fmt::Debug for Client {
 /// What came back.
 #[derive(Debug)]
 pub struct Answer {
+    /// The status, which is one of success.
+    pub status: u16,
     /// The entity tag, if there is one.
     pub version: Option<String>,
     /// The body.
@@ -304,6 +306,7 @@ impl Client {
         let version = version.map(|tag| tag.trim_matches('"').to_owned());
         let bytes = self.read(&mut answer, ANSWER_MAX)?;
         Ok(Answer {
+            status: answer.status().as_u16(),
             version,
             text: String::from_utf8(bytes).map_err(|_| self.stranger(Failure::UNANSWERED))?,
         })

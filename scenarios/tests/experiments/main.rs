@@ -36,6 +36,7 @@ mod retries;
 mod slow_motion;
 mod storage_workloads;
 mod sync_metrics;
+mod sync_progress;
 mod sync_workloads;
 mod templates;
 mod warm_up;

@@ -230,8 +230,6 @@ impl Run {
             Step::Connect(one, other) => self.connect(one % members, other % members),
             Step::Replace(ref disks, ref edits) => {
                 self.heal(SETTLING);
-                self.write(0, Edit::CreateCollection);
-                self.heal(secs(4));
                 // One member keeps its disk.
                 for &(node, disk) in disks.iter().take(members as usize - 1) {
                     self.replace(node % members, disk)?;

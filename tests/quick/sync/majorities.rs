@@ -30,6 +30,7 @@ enum Op {
     /// A put with the version that the coordinator shows.
     PutIfMatch(Value),
     Delete,
+    DeleteMatching(Value),
     CreateCollection,
     DeleteCollection,
 }
@@ -47,6 +48,8 @@ struct Run {
     cluster: Cluster,
     nodes: u32,
     deletes: Deletes,
+    /// Whether writes follow the default rule, instead of naming their copies. Their refusals are then exactly those of the model.
+    is_default: bool,
     has_collection: bool,
     document: Option<Value>,
     /// Whether a write with an unknown outcome may have outlived the collection.
@@ -103,6 +106,12 @@ fn apply(document: &mut Value, patch: &Value) {
     }
 }
 
+fn without_id(document: &Json) -> Value {
+    let mut body = document.value();
+    body.as_object_mut().unwrap().remove("_id");
+    body
+}
+
 fn command(op: &Op, deletes: Deletes, expected: Option<Version>) -> Command {
     let (collection, id) = ("notes".parse().unwrap(), ID);
     let text = |value: &Value| Json::parse(&value.to_string()).unwrap();
@@ -117,6 +126,7 @@ fn command(op: &Op, deletes: Deletes, expected: Option<Version>) -> Command {
         }
         Op::Patch(patch) => Command::UpdateDocument { collection, id, patch: text(patch), expected: None },
         Op::Delete => Command::DeleteDocument { collection, id, expected: None },
+        Op::DeleteMatching(body) => Command::DeleteMatching { collection, document: text(body) },
         Op::CreateCollection => {
             let kinds = [("/n", FieldKind::Counter), ("/s", FieldKind::Set), ("/m", FieldKind::MultiValue)];
             let schema =
@@ -151,6 +161,7 @@ impl Run {
             cluster,
             nodes,
             deletes,
+            is_default: false,
             has_collection: true,
             document: None,
             may_have_leftover: false,
@@ -159,7 +170,22 @@ impl Run {
     }
 
     fn with_majority(&self, command: Command) -> Command {
-        Command::WriteCopies { command: command.into(), copies: self.nodes / 2 + 1 }
+        match self.is_default {
+            true => Command::Majority(command.into()),
+            false => Command::WriteCopies { command: command.into(), copies: self.nodes / 2 + 1 },
+        }
+    }
+
+    /// Whether a single store would refuse the write. `shown` is the document whose version a conditional write names.
+    fn must_refuse(&self, op: &Op, shown: Option<Json>) -> bool {
+        match op {
+            Op::CreateCollection => self.has_collection,
+            _ if !self.has_collection => true,
+            Op::Add(_) => self.document.is_some(),
+            Op::Patch(_) | Op::Delete => self.document.is_none(),
+            Op::PutIfMatch(_) => self.document.is_none() || shown.as_ref().map(without_id) != self.document,
+            Op::Put(_) | Op::Bulk(_) | Op::DeleteMatching(_) | Op::DeleteCollection => false,
+        }
     }
 
     fn take(&mut self, Request { order, op, waits }: &Request) -> TestCaseResult {
@@ -210,10 +236,13 @@ impl Run {
                     .extend((shown.is_some() && refusal == Refusal::NoSuchDocument).then_some(REFUSED));
             }
             // The outcome is unknown, so a read tells the model.
-            Reply::FewerCopies { .. } => {
+            Reply::FewerCopies { .. } | Reply::Unconfirmed(_) => {
                 prop_assert!(*waits || needs_session, "{op:?} at {majority:?} has failed without a fault");
                 self.may_have_leftover |= !self.has_collection;
                 return self.learn();
+            }
+            _ if self.is_default && self.must_refuse(op, shown.map(|shown| shown.body())) => {
+                return Err(TestCaseError::fail(format!("{op:?} at {majority:?} is not refused")));
             }
             _ => match op {
                 Op::Put(body) | Op::Bulk(body) | Op::Add(body) | Op::PutIfMatch(body) => {
@@ -227,6 +256,7 @@ impl Run {
                     apply(self.document.as_mut().ok_or(TestCaseError::fail("a patch of nothing"))?, patch)
                 }
                 Op::Delete => self.document = None,
+                Op::DeleteMatching(body) => drop(self.document.take_if(|document| document == body)),
                 Op::CreateCollection if std::mem::take(&mut self.may_have_leftover) => {
                     return self.learn();
                 }
@@ -262,8 +292,7 @@ impl Run {
         let command = Command::GetDocument { collection: "notes".parse().unwrap(), id: ID }.into();
         match cluster.ask(nodes[0], Command::WriteCopies { command, copies: nodes.len() as u32 }) {
             Reply::Document(view) => {
-                let mut body = view.document.unwrap().value();
-                body.as_object_mut().unwrap().remove("_id");
+                let body = without_id(&view.document.unwrap());
                 assert!(
                     view.siblings.is_empty(),
                     "writes that follow each other have left {:?}",
@@ -320,6 +349,15 @@ fn each_three_writes_act_like_a_single_store() {
 
 #[test]
 fn drawn_writes_act_like_a_single_store() {
+    check_drawn_writes(false, &[REPAIRED, REFUSED, AFTER_HEALING]);
+}
+
+#[test]
+fn drawn_default_writes_are_also_refused_like_those_of_a_single_store() {
+    check_drawn_writes(true, &[REPAIRED, REFUSED, AFTER_HEALING]);
+}
+
+fn check_drawn_writes(is_default: bool, situations: &[&'static str]) {
     let body = || {
         prop::sample::select(vec![
             json!({}),
@@ -334,6 +372,8 @@ fn drawn_writes_act_like_a_single_store() {
         2 => body().prop_map(Op::PutIfMatch),
         24 => prop::sample::select(patches()).prop_map(Op::Patch),
         3 => Just(Op::Delete),
+        // With named copies, it finds only the coordinator's documents.
+        3 => body().prop_map(move |body| if is_default { Op::DeleteMatching(body) } else { Op::Put(body) }),
         2 => Just(Op::CreateCollection),
         1 => Just(Op::DeleteCollection),
     ];
@@ -345,9 +385,9 @@ fn drawn_writes_act_like_a_single_store() {
     check_cases(
         500,
         (any::<u64>(), deletes, leads, requests),
-        &[REPAIRED, REFUSED, AFTER_HEALING],
+        situations,
         |(seed, deletes, leads, requests)| {
-            let mut run = Run::new(seed, deletes, &leads[..]);
+            let mut run = Run { is_default, ..Run::new(seed, deletes, &leads[..]) };
             requests.iter().try_for_each(|request| run.take(request))?;
             Ok(run.situations)
         },
@@ -382,4 +422,72 @@ fn a_patch_brings_nothing_back_from_a_deleted_collection() {
         run.take(&Request { order: vec![first, 1, 2 - first], op, waits: false }).unwrap();
     }
     assert_eq!(run.document, None);
+}
+
+#[test]
+fn without_a_majority_a_default_write_waits_a_second_once_and_is_taken() {
+    let put = |n: u32| Op::Put(json!({"a": n}));
+    for first in [put(1), Op::Patch(json!({"a": 1}))] {
+        let mut run = Run { is_default: true, ..Run::new(1, Deletes::Win, &[0, 0, 0]) };
+        run.take(&Request { order: vec![0, 1, 2], op: put(0), waits: false }).unwrap();
+        let ask = |run: &mut Run, op: &Op| {
+            let began = run.cluster.now();
+            let reply = run.cluster.ask(0, run.with_majority(command(op, Deletes::Win, None)));
+            (matches!(reply, Reply::Written { .. }), reply, run.cluster.now().since(began))
+        };
+        let (_, reply, waited) = ask(&mut run, &first);
+        assert!(matches!(reply, Reply::Unconfirmed(reply) if matches!(*reply, Reply::Written { .. })));
+        assert!((ms(700)..ms(1_010)).contains(&waited), "{waited:?}");
+        assert_eq!(without_id(&run.cluster.store(0).get("notes", ID).unwrap().body()), json!({"a": 1}));
+
+        // The replica now knows that the others are silent.
+        let (_, reply, waited) = ask(&mut run, &put(2));
+        assert!(matches!(reply, Reply::Unconfirmed(_)) && waited < ms(10), "{reply:?} after {waited:?}");
+
+        run.cluster.connect(0, 2);
+        run.cluster.run_for(ms(100));
+        assert!(ask(&mut run, &put(3)).0);
+
+        // A lost connection saves even the first wait.
+        run.cluster.isolate(0);
+        let (_, reply, waited) = ask(&mut run, &put(4));
+        assert!(matches!(reply, Reply::Unconfirmed(_)) && waited < ms(10), "{reply:?} after {waited:?}");
+        run.learn().unwrap();
+        assert_eq!(run.document, Some(json!({"a": 4})));
+    }
+}
+
+/// Node 1 brings a match that node 0 lacks. Only node 2 knows that the document has changed since.
+#[test]
+fn a_deletion_by_content_checks_the_matches_that_members_bring() {
+    let mut run = Run { is_default: true, ..Run::new(1, Deletes::Win, &[0; 5]) };
+    let old = json!({"a": 0});
+    for (order, op) in [
+        ([1, 3, 4, 0, 2], Op::Put(old.clone())),
+        ([2, 3, 4, 0, 1], Op::Patch(json!({"a": 1}))),
+        ([0, 1, 2, 3, 4], Op::DeleteMatching(old)),
+    ] {
+        run.take(&Request { order: order.into(), op, waits: false }).unwrap();
+    }
+    assert_eq!(run.document, Some(json!({"a": 1})));
+}
+
+#[test]
+fn of_concurrent_numbers_for_a_counter_one_stays() {
+    for (seed, leads) in (0..30).zip([[0, 0, 0], [0, 20, 5], [5, 0, 20]].into_iter().cycle()) {
+        let mut run = Run { is_default: true, ..Run::new(seed, Deletes::Win, &leads) };
+        run.take(&Request { order: vec![0, 1, 2], op: Op::Put(json!({"n": 100})), waits: false }).unwrap();
+        run.learn().unwrap();
+        let numbers = [40, 50, 70];
+        let patches =
+            numbers.map(|n| run.with_majority(command(&Op::Patch(json!({"n": n})), Deletes::Win, None)));
+        let ids: Vec<_> = (0..).zip(patches).map(|(node, patch)| run.cluster.send(node, patch)).collect();
+        ids.into_iter().for_each(|id| drop(run.cluster.await_reply(id)));
+        run.learn().unwrap();
+        assert!(
+            numbers.map(|n| Some(json!({"n": n}))).contains(&run.document),
+            "seed {seed}: {:?}",
+            run.document
+        );
+    }
 }

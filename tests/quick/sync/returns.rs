@@ -95,8 +95,7 @@ fn without_any_schema_an_operation_is_data() {
 
 #[test]
 fn a_deletion_spares_later_documents_once_all_members_are_upgraded() {
-    for (version, left) in [(Replica::VERSION - 1, json!([null, null])), (Replica::VERSION, json!([1, null]))]
-    {
+    for (version, left) in [(5, json!([null, null])), (Replica::VERSION, json!([1, null]))] {
         let mut cluster = Cluster::with(1, Parameters::default(), 3, 3);
         install(0, version);
         (0..3).for_each(|node| cluster.start(node, &[0, 1, 2]));
@@ -148,8 +147,52 @@ fn a_number_and_an_addition_continue_from_the_same_plain_number() {
     assert_eq!(synced(&mut cluster, 2), json!([39, null]));
 }
 
+/// The examples of docs/cores/merging.md, with both orders of the concurrent writes.
 #[test]
-fn a_later_deletion_does_not_cover_a_replica_whose_documents_outlive_it() {
+fn a_number_replaces_what_its_write_has_seen_and_nothing_else() {
+    let put_as_read = (json!({"stock": 100}), true);
+    let (number, addition) = ((json!({"stock": 40}), false), (json!({"stock": {"$add": -1}}), false));
+    for (earlier, later, expected) in [
+        (&put_as_read, &addition, 99),
+        (&addition, &put_as_read, 99),
+        (&number, &number, 40),
+        (&number, &put_as_read, 100),
+        (&addition, &number, 39),
+    ] {
+        let mut cluster = Cluster::isolated(1, Parameters::default(), 2);
+        create(&mut cluster, 0, stock());
+        write(&mut cluster, 0, &json!({"stock": 90}), true);
+        write(&mut cluster, 0, &json!({"stock": {"$add": 10}}), false);
+        synced(&mut cluster, 2);
+        cluster.isolate(0);
+        for (node, (body, is_put)) in [(1, earlier), (0, later)] {
+            write(&mut cluster, node, body, *is_put);
+            cluster.run_for(ms(2));
+        }
+        assert_eq!(synced(&mut cluster, 2), json!([expected, null]), "{earlier:?}, then {later:?}");
+    }
+}
+
+#[test]
+fn a_counter_of_the_previous_version_continues_under_the_present_rule() {
+    let mut cluster = Cluster::with(1, Parameters::default(), 2, 2);
+    install(0, 6);
+    (0..2).for_each(|node| cluster.start(node, &[0, 1]));
+    create(&mut cluster, 0, stock());
+    write(&mut cluster, 0, &json!({"stock": 100}), true);
+    synced(&mut cluster, 2);
+    install(0, Replica::VERSION);
+    write(&mut cluster, 1, &json!({"stock": {"$add": 5}}), false);
+    assert_eq!(synced(&mut cluster, 2), json!([105, null]));
+    cluster.isolate(0);
+    write(&mut cluster, 1, &json!({"stock": 105}), true);
+    cluster.run_for(ms(2));
+    write(&mut cluster, 0, &json!({"stock": {"$add": -1}}), false);
+    assert_eq!(synced(&mut cluster, 2), json!([104, null]));
+}
+
+#[test]
+fn documents_that_outlive_a_deletion_are_synced_although_they_are_hidden() {
     let mut cluster = Cluster::isolated(1, Parameters::default(), 2);
     create(&mut cluster, 0, stock());
     synced(&mut cluster, 2);
@@ -162,7 +205,10 @@ fn a_later_deletion_does_not_cover_a_replica_whose_documents_outlive_it() {
     cluster.run_for(secs(1));
     assert!(!is_covered(&cluster));
     synced(&mut cluster, 2);
-    assert!(!is_covered(&cluster) && has_logged(&cluster, 1, "They are hidden"));
+    assert!(is_covered(&cluster) && has_logged(&cluster, 1, "They are hidden"));
+    // The hidden document has been synced, so it outlives the disk that it was written to.
+    cluster.wipe(1);
+    cluster.start(1, &[0, 1]);
     create(&mut cluster, 0, stock());
     assert_eq!(synced(&mut cluster, 2), json!([1, null]));
     assert!(is_covered(&cluster));

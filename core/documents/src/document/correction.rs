@@ -7,7 +7,7 @@ use seedbed_contract::Json;
 use seedbed_contract::ordered::OrderedSet;
 
 use super::register::{Content, Register, merge};
-use super::{DocumentState, Parts, fixed, render};
+use super::{DocumentState, Parts, counter, fixed, render};
 use crate::Stamp;
 use crate::pointer::MARK;
 use crate::text::{elements, members, push_string};
@@ -80,13 +80,19 @@ impl Comparison<'_> {
             return Some(String::new());
         }
         let Some(wanted) = wanted else { return Some("null".into()) };
-        let content = new.last().filter(|last| last.path == path).map(|last| &last.content);
+        // Only removed fields and totals can follow.
+        let [old, new] = [old, new].map(|registers| &registers[render::at(registers, path)]);
+        let content = new.last().filter(|_| !wanted.starts_with('{')).map(|last| &last.content);
         Some(match (content, shown) {
+            // A number is written again. As differences, the corrections of several coordinators would add up.
             (Some(Content::Contribution(_)), shown) => {
-                let is_counter =
-                    matches!(old.last().map(|last| &last.content), Some(Content::Contribution(_)));
+                let is_counter = matches!(
+                    old.last().map(|last| &last.content),
+                    Some(Content::Contribution(_) | Content::Offset(_))
+                );
                 let plain = shown.and_then(|shown| fixed::read(&shown)).unwrap_or(0);
-                let difference = render::sum(new) - if is_counter { render::sum(old) } else { plain.into() };
+                let difference =
+                    counter::value(new) - if is_counter { counter::value(old) } else { plain.into() };
                 self.latest_reset = self.latest_reset.max(cover);
                 format!(r#"{{"$add":{}}}"#, fixed::write(difference))
             }

@@ -8,6 +8,7 @@
 //!
 //! Since version 4 of the protocol, a leaf may be an object, and the time of the latest collected removal follows, if there is one.
 //! Since version 6, the exact vectors follow that time if they list more lives than the vectors in front.
+//! Since version 7, a register may be a total or an offset.
 
 use std::borrow::Cow;
 
@@ -18,6 +19,7 @@ use smallvec::SmallVec;
 use super::super::pointer::MARK;
 use super::super::vector::{ExactVector, LIVES_LISTED};
 use super::super::{Stamp, VersionVector, Writer};
+use super::counter::is_in_range;
 use super::name::is_name;
 use super::register::{Content, Register, merge};
 
@@ -82,6 +84,8 @@ enum Slot<'a> {
     Contribution(i64),
     Sibling(&'a str),
     Element(&'a str),
+    Total(i128),
+    Offset(i128),
 }
 
 /// The part before the registers, and whether they start with a root, as those of a document do.
@@ -171,6 +175,8 @@ impl<'a> Parts<'a> {
                 Slot::Leaf(text) => Content::Leaf(Cow::Borrowed(text)),
                 Slot::Set => Content::Set,
                 Slot::Contribution(sum) => Content::Contribution(sum),
+                Slot::Total(sum) => Content::Total(sum),
+                Slot::Offset(offset) => Content::Offset(offset),
                 Slot::Sibling(text) => Content::Sibling(Cow::Borrowed(text)),
                 Slot::Element(text) => Content::Element(Cow::Borrowed(text)),
             };
@@ -260,6 +266,7 @@ fn is_sound(register: &Register<'_>) -> bool {
         Content::Removed | Content::Object | Content::Set | Content::Contribution(_) => {
             return above < DEPTH_MAX;
         }
+        Content::Total(sum) | Content::Offset(sum) => return above < DEPTH_MAX && is_in_range(*sum),
     };
     (may_be_object || !text.starts_with('{'))
         && Json::parse(text).is_ok_and(|json| json.as_str() == text && above + json.depth() < DEPTH_MAX)
@@ -273,6 +280,8 @@ impl<'a> From<&'a Content<'_>> for Slot<'a> {
             Content::Leaf(text) => Self::Leaf(text),
             Content::Set => Self::Set,
             Content::Contribution(sum) => Self::Contribution(*sum),
+            Content::Total(sum) => Self::Total(*sum),
+            Content::Offset(offset) => Self::Offset(*offset),
             Content::Sibling(text) => Self::Sibling(text),
             Content::Element(text) => Self::Element(text),
         }

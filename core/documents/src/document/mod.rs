@@ -10,8 +10,8 @@
 //! Fields of the collection's schema follow other rules. The values of *multi-value* fields and the elements
 //! of *sets* have dots (writer, time). A dot disappears when a later writer has seen and removed it; the
 //! document's vector of seen writes is the context (dotted version vectors, Preguica et al. 2010, and the
-//! optimised observed-remove set of Bieniusa et al. 2012). A *counter* is the sum of one contribution per
-//! writer, each with a dot, too; a null removes older contributions.
+//! optimised observed-remove set of Bieniusa et al. 2012). The sums that writers have added to a
+//! *counter* have dots, too: see `counter.rs`.
 //!
 //! If deletions win, a document lives in *epochs*, each identified by the stamp that started it. A deletion
 //! starts an epoch, and so does a put if there is no document. The later epoch wins as a whole, whatever was
@@ -24,6 +24,7 @@
 //! `epochs.rs` has the states of both kinds in one collection, and those that outlive the deletion of their collection.
 
 mod correction;
+mod counter;
 mod encoding;
 mod epochs;
 mod fixed;
@@ -69,6 +70,8 @@ pub struct WriteContext<'s> {
     pub has_past: bool,
     /// Whether the write follows the rules of version 5 of the protocol.
     pub has_earlier_rules: bool,
+    /// Whether a member may not read the totals and offsets of counters. A number then adds its difference to what the replica shows.
+    pub has_earlier_counters: bool,
     /// The schema that a concurrent creation of the collection has replaced. Only a patch heeds it.
     pub replaced: Option<&'s Schema>,
 }
@@ -85,7 +88,7 @@ impl DocumentState {
         if !parts.is_alive() && (writing.schema.deletes() == Deletes::Win || parts.epoch != Stamp::ZERO) {
             parts.begin(writing.stamp);
         }
-        let mut write = writing.over(&[], true);
+        let mut write = writing.over(&parts, true);
         write.writes.push(Register::new("", writing.stamp, Content::Object));
         write.members(&mut String::new(), 0..0, text)?;
         let writes = write.writes;
@@ -119,7 +122,7 @@ impl DocumentState {
             return Err(Refusal::NoSuchDocument);
         }
         parts.collect_removals(settled);
-        let mut write = writing.over(&parts.registers, false);
+        let mut write = writing.over(&parts, false);
         write.members(&mut String::new(), 0..parts.registers.len(), text)?;
         let Write { writes, dropped, .. } = write;
         let kept = parts.registers.into_iter().enumerate().filter(|(nth, _)| !dropped.contains(nth));
@@ -327,7 +330,7 @@ impl DocumentState {
         let mut paths: Vec<Pointer> = parts
             .registers
             .iter()
-            .filter(|register| register.stamp == stamp && !name::is_name(register))
+            .filter(|register| register.stamp == stamp && !name::is_name(register) && !register.is_total())
             .map(|register| Pointer::from_path(&register.path))
             .collect();
         paths.dedup();
@@ -339,9 +342,13 @@ impl DocumentState {
         self.stamps_where(|register| register.is_value())
     }
 
-    /// The path and the stamp of each other register: contributions, concurrent values, sets and their elements.
+    /// The path and the stamp of each other register: the sums that a counter shows, concurrent values, sets and their elements.
     pub(crate) fn dots(&self) -> Vec<(Pointer, Stamp)> {
-        self.stamps_where(|register| !register.is_value())
+        let mut dots = self.stamps_where(|register| !register.is_value() && !register.is_total());
+        let totals: Vec<_> =
+            self.counted_totals().into_iter().filter(|total| !dots.contains(total)).collect();
+        dots.extend(totals);
+        dots
     }
 
     fn stamps_where(&self, is_wanted: impl Fn(&Register<'_>) -> bool) -> Vec<(Pointer, Stamp)> {
@@ -384,20 +391,33 @@ impl<'s> WriteContext<'s> {
     /// A write under the present rules, by a replica that may lack writes of its earlier lives.
     #[must_use]
     pub const fn new(id: DocumentId, schema: &'s Schema, limits: &'s Limits, stamp: Stamp) -> Self {
-        Self { id, schema, limits, stamp, has_past: false, has_earlier_rules: false, replaced: None }
+        Self {
+            id,
+            schema,
+            limits,
+            stamp,
+            has_past: false,
+            has_earlier_rules: false,
+            has_earlier_counters: false,
+            replaced: None,
+        }
     }
 
-    fn over<'a>(&self, before: &'s [Register<'a>], null_is_value: bool) -> Write<'a, 's> {
-        let &Self { id, schema, limits, stamp, has_past, has_earlier_rules, replaced } = self;
+    fn over<'a>(&self, parts: &'s Parts<'a>, null_is_value: bool) -> Write<'a, 's> {
+        let stored = &parts.registers[..];
+        let &Self { id, schema, limits, stamp, has_past, has_earlier_rules, has_earlier_counters, replaced } =
+            self;
         Write {
             id,
             schema,
             has_earlier_rules,
+            may_begin_totals: !has_earlier_counters && parts.epoch != Stamp::ZERO,
             replaced,
             limits,
             stamp,
             has_past,
-            before,
+            stored,
+            before: if null_is_value { &[] } else { stored },
             null_is_value,
             writes: Vec::with_capacity(16),
             dropped: Default::default(),

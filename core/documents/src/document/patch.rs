@@ -24,12 +24,16 @@ pub(super) struct Write<'a, 's> {
     pub(super) id: DocumentId,
     pub(super) schema: &'s Schema,
     pub(super) has_earlier_rules: bool,
+    /// Whether a counter without totals gets them: see `counter.rs`.
+    pub(super) may_begin_totals: bool,
     pub(super) replaced: Option<&'s Schema>,
     pub(super) limits: &'s Limits,
     pub(super) stamp: Stamp,
     /// Whether the replica has all writes of its earlier lives.
     pub(super) has_past: bool,
-    /// The registers that the writer sees.
+    /// All registers of the state.
+    pub(super) stored: &'s [Register<'a>],
+    /// The registers that the write builds on: the same for a patch, and none for a whole document.
     pub(super) before: &'s [Register<'a>],
     /// Whether null is a value, as in a whole document, or removes the field, as in a patch.
     pub(super) null_is_value: bool,
@@ -99,7 +103,7 @@ impl<'a, 's> Write<'a, 's> {
         }
         let own = self.before[at.clone()].iter().take_while(|register| register.path.len() == path.len());
         match own.last().map(|register| &register.content) {
-            Some(Content::Contribution(_)) => Some(FieldKind::Counter),
+            Some(Content::Contribution(_) | Content::Offset(_)) => Some(FieldKind::Counter),
             Some(Content::Set | Content::Element(_)) => Some(FieldKind::Set),
             _ => declared.or_else(|| self.replaced?.kind(path).filter(|it| *it != FieldKind::MultiValue)),
         }
@@ -114,9 +118,9 @@ impl<'a, 's> Write<'a, 's> {
     }
 
     /// The plain value from which an operation continues, if the field has one. The error is a value of another type.
-    fn plain_start(&self, at: &Range<usize>, kind: FieldKind) -> Result<Option<&'s str>, ()> {
+    pub(super) fn plain_start(&self, at: &Range<usize>, kind: FieldKind) -> Result<Option<&'s str>, ()> {
         let fits = |content: &Content<'_>| match kind {
-            FieldKind::Counter => matches!(content, Content::Contribution(_)),
+            FieldKind::Counter => matches!(content, Content::Contribution(_) | Content::Offset(_)),
             _ => matches!(content, Content::Set | Content::Element(_)),
         };
         let visible = self.before[at.clone()].iter().filter(|register| register.is_visible());
@@ -169,7 +173,7 @@ impl<'a, 's> Write<'a, 's> {
         writes.iter().any(Register::is_visible) || at.into_iter().any(is_kept)
     }
 
-    fn put(&mut self, path: &str, content: Content<'a>) {
+    pub(super) fn put(&mut self, path: &str, content: Content<'a>) {
         self.writes.push(Register::new(path, self.stamp, content));
     }
 
@@ -188,41 +192,6 @@ impl<'a, 's> Write<'a, 's> {
         let below = registers.iter().any(|register| register.path.len() > length && register.is_visible());
         let own = registers.iter().take_while(|register| register.path.len() == length).last();
         below || own.is_some_and(|register| register.content == Content::Object)
-    }
-
-    /// Writes a counter. A number sets the value that this replica sees, by adding the difference; `$add`
-    /// adds a number.
-    fn counter(&mut self, path: &str, at: Range<usize>, text: &str) -> Result<(), Refusal> {
-        let wrong = || Refusal::WrongKind { path: Pointer::from_path(path), kind: FieldKind::Counter };
-        let overflow = || Refusal::CounterOverflow(Pointer::from_path(path));
-        let own = &self.before[at.clone()];
-        let plain = self.plain_start(&at, FieldKind::Counter);
-        let difference = if text.starts_with('{') {
-            plain.map_err(|()| wrong())?;
-            operations(text, ["$add"]).and_then(|[number]| fixed::read(number?)).map(i128::from)
-        } else {
-            let shown =
-                plain.ok().flatten().and_then(fixed::read).map_or_else(|| render::sum(own), i128::from);
-            fixed::read(text).map(|number| i128::from(number) - shown)
-        };
-        let mut sum = difference.ok_or_else(wrong)?;
-        // The number stays in its register. As a contribution, it would count once for each replica that continues from it.
-        if matches!(plain, Ok(Some(_))) {
-            self.put(path, Content::Set);
-        }
-        let writer = self.stamp.writer;
-        for (nth, register) in at.zip(own) {
-            let Content::Contribution(earlier) = register.content else { continue };
-            let is_replaced = self.has_past && register.stamp.writer.node() == writer.node();
-            if register.stamp.writer == writer || is_replaced {
-                sum += i128::from(earlier);
-            }
-            if register.stamp.writer != writer && is_replaced {
-                self.dropped.insert(nth);
-            }
-        }
-        self.put(path, Content::Contribution(i64::try_from(sum).map_err(|_| overflow())?));
-        Ok(())
     }
 
     /// Writes a set. An array sets the elements, by adding missing and removing surplus ones; `$add` and
@@ -286,7 +255,10 @@ impl<'a, 's> Write<'a, 's> {
 
 /// The arguments of an object whose members all have one of these names; `None` if there is any other member,
 /// or none at all.
-fn operations<'a, const N: usize>(object: &'a str, names: [&str; N]) -> Option<[Option<&'a str>; N]> {
+pub(super) fn operations<'a, const N: usize>(
+    object: &'a str,
+    names: [&str; N],
+) -> Option<[Option<&'a str>; N]> {
     let mut arguments = [None; N];
     for (name, text) in members(object) {
         let nth = names.iter().position(|known| *known == name)?;

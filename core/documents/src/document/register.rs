@@ -3,7 +3,7 @@
 //! Registers are sorted by path, then by slot. Each path has at most one *value*: a register for which the
 //! last writer wins. It covers all older registers below its path, and in other slots of the same path. The
 //! other slots are for fields of the collection's schema: contributions to a counter, concurrent values of a
-//! multi-value field, and elements of a set.
+//! multi-value field, and elements of a set. Only the totals of a counter are never covered: see `counter.rs`.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -11,6 +11,8 @@ use std::cmp::Ordering;
 use super::super::Stamp;
 use super::super::pointer::is_within;
 use super::super::vector::ExactVector;
+
+const VALUE_SLOT: u8 = 1;
 
 /// A path in a document, with the content that was last written there, and its stamp.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -31,8 +33,12 @@ pub(super) enum Content<'a> {
     Leaf(Cow<'a, str>),
     /// Marks a set, which may be empty. Beside contributions, it says that the counter begins at the plain number of its path.
     Set,
-    /// The sum that one replica added to a counter, in millionths.
+    /// The sum that one writer has added to a counter since the last value that it has seen there, in millionths.
     Contribution(i64),
+    /// The sum that one writer has added to a counter in this life of the document. It shows nothing by itself.
+    Total(i128),
+    /// The number that a counter was set to, minus the totals that the writer has seen.
+    Offset(i128),
     /// One of several concurrent values. Its stamp is its dot.
     Sibling(Cow<'a, str>),
     /// An element of a set. Its stamp is its dot. An element that was added twice concurrently has two.
@@ -46,27 +52,38 @@ impl<'a> Register<'a> {
 
     /// Whether this is the value of its path, which covers older registers.
     pub(super) fn is_value(&self) -> bool {
-        self.content.slot() == 0
+        self.content.slot() == VALUE_SLOT
     }
 
     /// Whether causality decides about the register, and not its stamp: a state that has seen it, but does
     /// not hold it, has removed it.
     fn is_dot(&self) -> bool {
-        matches!(self.content, Content::Sibling(_) | Content::Element(_) | Content::Contribution(_))
+        matches!(
+            self.content,
+            Content::Sibling(_) | Content::Element(_) | Content::Contribution(_) | Content::Total(_)
+        )
+    }
+
+    pub(super) const fn is_total(&self) -> bool {
+        matches!(self.content, Content::Total(_))
+    }
+
+    /// Whether this marks a removed field.
+    pub(super) fn is_removal(&self) -> bool {
+        self.content == Content::Removed
     }
 
     /// Whether readers see this content, unless it is covered.
     pub(super) fn is_visible(&self) -> bool {
-        self.content != Content::Removed
+        !self.is_removal() && !self.is_total()
     }
 
     /// The order of registers. Two registers are equal if they have the same place.
     pub(super) fn place(&self, other: &Self) -> Ordering {
         self.path.cmp(&other.path).then_with(|| self.content.slot().cmp(&other.content.slot())).then_with(
             || match (&self.content, &other.content) {
-                (Content::Contribution(_), Content::Contribution(_)) => {
-                    self.stamp.writer.cmp(&other.stamp.writer)
-                }
+                (Content::Contribution(_), Content::Contribution(_))
+                | (Content::Total(_), Content::Total(_)) => self.stamp.writer.cmp(&other.stamp.writer),
                 (Content::Sibling(one), Content::Sibling(two))
                 | (Content::Element(one), Content::Element(two)) => {
                     self.stamp.cmp(&other.stamp).then_with(|| one.cmp(two))
@@ -92,11 +109,13 @@ impl<'a> Register<'a> {
 impl Content<'_> {
     fn slot(&self) -> u8 {
         match self {
-            Content::Removed | Content::Object | Content::Leaf(_) => 0,
-            Content::Set => 1,
-            Content::Contribution(_) => 2,
-            Content::Sibling(_) => 3,
-            Content::Element(_) => 4,
+            // The last register of a path decides what it shows, so totals come first.
+            Content::Total(_) => 0,
+            Content::Removed | Content::Object | Content::Leaf(_) | Content::Offset(_) => VALUE_SLOT,
+            Content::Set => 2,
+            Content::Contribution(_) => 3,
+            Content::Sibling(_) => 4,
+            Content::Element(_) => 5,
         }
     }
 
@@ -104,7 +123,12 @@ impl Content<'_> {
     pub(super) fn text(&self) -> &str {
         match self {
             Content::Leaf(text) | Content::Sibling(text) | Content::Element(text) => text,
-            Content::Removed | Content::Object | Content::Set | Content::Contribution(_) => "",
+            Content::Removed
+            | Content::Object
+            | Content::Set
+            | Content::Contribution(_)
+            | Content::Total(_)
+            | Content::Offset(_) => "",
         }
     }
 
@@ -115,6 +139,7 @@ impl Content<'_> {
             Content::Object => hasher.update(b"{}"),
             Content::Set => hasher.update(b"set"),
             Content::Contribution(sum) => hasher.update(&sum.to_le_bytes()),
+            Content::Total(sum) | Content::Offset(sum) => hasher.update(&sum.to_le_bytes()),
             Content::Leaf(text) | Content::Sibling(text) | Content::Element(text) => {
                 hasher.update(text.as_bytes())
             }
@@ -170,7 +195,7 @@ fn uncovered(registers: Vec<Register<'_>>) -> Vec<Register<'_>> {
             above.pop();
         }
         let cover = above.last().map_or(Stamp::ZERO, |&(_, stamp)| stamp);
-        if register.stamp < cover {
+        if register.stamp < cover && !register.is_total() {
             continue;
         }
         if register.is_value() {

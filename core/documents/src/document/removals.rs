@@ -26,7 +26,7 @@ impl DocumentState {
             return false;
         }
         let registers = self.parts().registers;
-        let removed = registers.iter().filter(|register| !register.is_visible()).count();
+        let removed = registers.iter().filter(|register| register.is_removal()).count();
         removed * ROOM_PER_REMOVAL > fields_max.saturating_sub(registers.len() - removed)
     }
 
@@ -54,6 +54,7 @@ impl DocumentState {
             let first = mine.registers.partition_point(|own| own.path < late.path);
             mine.registers[first..]
                 .iter()
+                .filter(|own| !own.is_total())
                 .take_while(|own| own.path == late.path)
                 .any(|own| own.stamp < late.stamp)
         };
@@ -66,7 +67,7 @@ impl DocumentState {
 impl Parts<'_> {
     /// Drops the fields that were removed up to this time.
     pub(super) fn collect_removals(&mut self, settled: u64) {
-        let is_due = |register: &mut Register<'_>| !register.is_visible() && register.stamp.time <= settled;
+        let is_due = |register: &mut Register<'_>| register.is_removal() && register.stamp.time <= settled;
         for removal in self.registers.extract_if(.., is_due) {
             self.collected = self.collected.max(removal.stamp.time);
         }

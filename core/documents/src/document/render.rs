@@ -6,8 +6,8 @@ use super::super::collection::ID_FIELD;
 use super::super::pointer::{MARK, is_within};
 use super::super::text::{compare, members, push_string};
 use super::super::{DocumentId, Pointer};
-use super::fixed;
 use super::register::{Content, Register};
+use super::{counter, fixed};
 
 /// The whole document, with its `_id`.
 pub(super) fn body(registers: &[Register<'_>], id: DocumentId) -> Json {
@@ -31,9 +31,10 @@ pub(super) fn value(registers: &[Register<'_>], path: &str) -> Option<String> {
 /// The value at a path that leads into an atomic object, whose members have no registers.
 fn value_in_atomic<'r>(registers: &'r [Register<'_>], path: &str) -> Option<&'r str> {
     path.match_indices(MARK).skip(1).find_map(|(length, _)| {
-        let (own, later) = registers[within(registers, &path[..length])].split_first()?;
+        let mut later = registers[within(registers, &path[..length])].iter().filter(|it| !it.is_total());
+        let own = later.next()?;
         let Content::Leaf(text) = &own.content else { return None };
-        if own.path.len() != length || later.iter().any(Register::is_visible) {
+        if own.path.len() != length || later.any(Register::is_visible) {
             return None;
         }
         path[length + 1..].split(MARK).try_fold(&**text, |outer, wanted| {
@@ -50,6 +51,12 @@ pub(super) fn within(registers: &[Register<'_>], path: &str) -> std::ops::Range<
     let start = registers.partition_point(|register| *register.path < *path);
     let count = registers[start..].partition_point(|register| is_within(&register.path, path));
     start..start + count
+}
+
+/// The range of the registers at a path itself.
+pub(super) fn at(registers: &[Register<'_>], path: &str) -> std::ops::Range<usize> {
+    let start = registers.partition_point(|register| *register.path < *path);
+    start..start + registers[start..].partition_point(|register| register.path == path)
 }
 
 /// The concurrent values of each field that has several. The first one is also in the document's body.
@@ -78,10 +85,12 @@ fn push_value(out: &mut String, registers: &[Register<'_>], length: usize) -> bo
         return true;
     }
     match own.last().map(|register| &register.content) {
-        None | Some(Content::Removed) => return false,
+        None | Some(Content::Removed | Content::Total(_)) => return false,
         Some(Content::Object) => out.push_str("{}"),
         Some(Content::Leaf(text) | Content::Sibling(text)) => out.push_str(text),
-        Some(Content::Contribution(_)) => out.push_str(&fixed::write(sum(own))),
+        Some(Content::Contribution(_) | Content::Offset(_)) => {
+            out.push_str(&fixed::write(counter::value(own)))
+        }
         Some(Content::Set | Content::Element(_)) => push_set(out, own),
     }
     true
@@ -131,17 +140,6 @@ fn push_id(out: &mut String, first: usize, id: Option<DocumentId>) {
     out.push_str(":\"");
     id.write(out);
     out.push('"');
-}
-
-/// The value of a counter, in millionths.
-pub(super) fn sum(own: &[Register<'_>]) -> i128 {
-    let begins_at_number = own.iter().any(|register| register.content == Content::Set);
-    let contributions = own.iter().map(|register| match &register.content {
-        Content::Contribution(sum) => i128::from(*sum),
-        Content::Leaf(text) if begins_at_number => fixed::read(text).map_or(0, i128::from),
-        _ => 0,
-    });
-    contributions.sum()
 }
 
 fn push_set(out: &mut String, own: &[Register<'_>]) {

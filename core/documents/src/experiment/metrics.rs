@@ -74,7 +74,7 @@ pub(crate) fn all() -> Vec<Metric> {
         metric(
             "outdated",
             "",
-            "acknowledged writes that later writes, which had seen them, replaced in some path; a counter's next sum replaces an increment, and includes it",
+            "acknowledged writes that later writes, which had seen them, replaced in some path; a counter's next sum or a concurrent number replaces an increment, and includes it",
         ),
         metric(
             "unchecked",

@@ -87,9 +87,7 @@ impl Riblt {
             return Ok(Next::Ask);
         }
         for short in body.words(CELLS_MAX)? {
-            if let Some(entry) = turn.set.by_short(short) {
-                turn.give(&entry);
-            }
+            turn.give_short(short);
         }
         Ok(Next::Done)
     }
@@ -116,9 +114,7 @@ impl Riblt {
         let [theirs, mine] = std::mem::take(&mut self.decoder.found);
         put_varint(&mut turn.out, theirs.len() as u64);
         theirs.iter().for_each(|short| turn.out.extend(short.to_le_bytes()));
-        for entry in mine.iter().filter_map(|&short| turn.set.by_short(short)) {
-            turn.give(&entry);
-        }
+        mine.into_iter().for_each(|short| turn.give_short(short));
         turn.step.want.extend(theirs.into_iter().map(WantedEntry::Short));
         Ok(Next::Last)
     }

@@ -26,6 +26,9 @@ pub struct SessionStep {
     /// The documents of this replica that the peer lacks in this version. They must be sent without a
     /// request.
     pub give: Vec<DocumentId>,
+    /// The [shorts](Entry::short) of further entries that the peer lacks. Their documents have changed during the session.
+    #[serde(skip)]
+    pub give_replaced: Vec<u64>,
     /// The entries that the peer will send. Empty for the methods that do not determine them (`delta`,
     /// `full-merge`, `overwrite`), and on the side that sends cells in `riblt`.
     pub want: Vec<WantedEntry>,
@@ -89,6 +92,14 @@ impl SessionTurn<'_> {
     pub(super) fn give(&mut self, entry: &Entry) {
         self.step.give.push(entry.id);
         self.given.add(&self.set.part(&entry.hash));
+    }
+
+    /// Gives an entry that the set had earlier in the session.
+    pub(super) fn give_short(&mut self, short: u64) {
+        match self.set.by_short(short) {
+            Some(entry) => self.give(&entry),
+            None => self.step.give_replaced.push(short),
+        }
     }
 }
 

@@ -16,9 +16,11 @@ const NOT_UPGRADED: &str = "atomic fields need Seedbed 0.2.3 or later on all mem
 
 impl Replica {
     pub(super) fn command(&mut self, id: CommandId, command: Command, cx: &mut Context<'_, Self>) {
-        if let Command::WriteCopies { command, copies } = command {
-            return self.write_copies(id, *command, copies, cx);
-        }
+        let command = match command {
+            Command::WriteCopies { command, copies } => return self.write_copies(id, *command, copies, cx),
+            Command::Majority(command) => return self.ask_majority(id, *command, cx),
+            local => local,
+        };
         let answers_early = self.config.parameters.flaw == Flaw::AnswerEarly;
         let is_deletion = command.is_deletion();
         match self.execute(command, cx) {

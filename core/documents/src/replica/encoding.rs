@@ -16,7 +16,7 @@ use seedbed_contract::NodeId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Message, QuorumRequest, Record, SessionId, WriteId};
+use super::{MatchingRequest, Message, QuorumRequest, Record, SessionId, WriteId};
 use crate::store::{self, Change};
 use crate::{DocumentId, DocumentState, Name, Stamp, VersionVector, Writer};
 
@@ -81,6 +81,10 @@ enum EncodedMessage {
     },
     Kept {
         write: WriteId,
+    },
+    MatchingRead {
+        read: SessionId,
+        request: MatchingRequest,
     },
     // These travel in carriers. They stay last, because they must not take an index.
     #[serde(skip)]
@@ -263,7 +267,7 @@ mod tests {
             }
         }
         kinds.dedup();
-        assert_eq!(kinds, Message::kinds()[9..]);
+        assert_eq!(kinds, Message::kinds()[9..16]);
     }
 
     #[test]

@@ -151,6 +151,13 @@ pub enum Message {
         /// The writes.
         writes: FormerWrites,
     },
+    /// Asks for the documents that a deletion by content may concern. A `QuorumAnswer` follows.
+    MatchingRead {
+        /// The read.
+        read: SessionId,
+        /// The content, and the coordinator's documents that have it.
+        request: MatchingRequest,
+    },
 }
 
 /// Identifies a `Keep`. Its confirmation repeats it.
@@ -172,6 +179,17 @@ pub struct QuorumRequest {
     pub(crate) document: DocumentId,
     /// The hash of the coordinator's state. A member with the same state does not send it.
     pub(crate) known: Option<[u8; 32]>,
+}
+
+/// A request for the documents with a certain content.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct MatchingRequest {
+    pub(crate) collection: Name,
+    /// A fingerprint of the states of all collections that the coordinator knows.
+    pub(crate) catalogue: u64,
+    pub(crate) content: Json,
+    /// The coordinator's matches, with the hashes of their states.
+    pub(crate) known: Vec<(DocumentId, [u8; 32])>,
 }
 
 /// Asks a member for the documents that it has not synced since before a horizon.
@@ -258,6 +276,7 @@ impl Wire for Message {
             "Review",
             "ReviewAnswer",
             "FormerWrites",
+            "MatchingRead",
         ]
     }
 
@@ -280,6 +299,7 @@ impl Wire for Message {
             Self::Review { .. } => "Review",
             Self::ReviewAnswer { .. } => "ReviewAnswer",
             Self::FormerWrites { .. } => "FormerWrites",
+            Self::MatchingRead { .. } => "MatchingRead",
         })
     }
 }
@@ -417,12 +437,20 @@ pub enum Command {
         /// The number of replicas, this one included.
         copies: u32,
     },
+    /// Writes, and waits for a majority while one can be reached. Otherwise, the reply is [`Unconfirmed`](Reply::Unconfirmed). Around
+    /// [`GetDocument`](Self::GetDocument), it reads from a majority if it can. Other reads stay local.
+    Majority(Box<Command>),
 }
 
 impl Command {
-    /// The command inside [`WriteCopies`](Self::WriteCopies), or else this one.
+    /// The command inside [`WriteCopies`](Self::WriteCopies) or [`Majority`](Self::Majority), or else this one.
     pub(crate) fn without_copies(&self) -> &Self {
-        if let Self::WriteCopies { command, .. } = self { command } else { self }
+        if let Self::WriteCopies { command, .. } | Self::Majority(command) = self { command } else { self }
+    }
+
+    /// Whether the command waits for other replicas.
+    pub(crate) const fn has_copies(&self) -> bool {
+        matches!(self, Self::WriteCopies { .. } | Self::Majority(_))
     }
 
     /// Whether the command only removes documents. There is always memory for it.
@@ -450,7 +478,8 @@ impl Command {
             | Self::PutDocument { .. }
             | Self::DeleteDocument { .. }
             | Self::DeleteMatching { .. }
-            | Self::WriteCopies { .. } => false,
+            | Self::WriteCopies { .. }
+            | Self::Majority(_) => false,
         }
     }
 }
@@ -587,6 +616,16 @@ pub enum Reply {
         /// The number that the client asked for.
         copies: u32,
     },
+    /// This replica has the write on disk, and this is its reply. But no majority has confirmed that the write takes effect. It spreads
+    /// later, and may lose to an earlier one.
+    Unconfirmed(Box<Reply>),
+}
+
+impl Reply {
+    /// The reply inside [`Unconfirmed`](Self::Unconfirmed), or else this one.
+    pub(crate) fn of_coordinator(&self) -> &Self {
+        if let Self::Unconfirmed(reply) = self { reply } else { self }
+    }
 }
 
 /// A record in the log of a replica. `encoding.rs` has its bytes.

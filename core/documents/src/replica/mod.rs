@@ -64,6 +64,7 @@ use seedbed_contract::{
 };
 use serde::Serialize;
 
+use self::anti_entropy::batch_limits::BatchLimits;
 use self::anti_entropy::exchange::Exchange;
 use self::anti_entropy::handover::Batch;
 use self::anti_entropy::partners::Chooser;
@@ -86,12 +87,13 @@ use crate::node_set::NodeSet;
 use crate::policy::ReconcilePolicy;
 
 pub use crate::experiment::probe::ReplicaProbe;
+pub use crate::experiment::workload::copies::WriteCopies;
 pub use crate::experiment::workload::field::Field;
 pub use anti_entropy::coverage::Coverage;
 pub use merging::MergedReplicas;
 pub use messages::{
-    Command, DocumentView, FormerWrites, Message, Notice, QuorumRequest, Record, Reply, ReviewPage,
-    ReviewRequest, SessionId, Timer, Version, VersionError, WriteId,
+    Command, DocumentView, FormerWrites, MatchingRequest, Message, Notice, QuorumRequest, Record, Reply,
+    ReviewPage, ReviewRequest, SessionId, Timer, Version, VersionError, WriteId,
 };
 pub use parameters::{Ask, Config, Flaw, Load, Parameters, Peers, Tombstones};
 
@@ -106,6 +108,10 @@ const REVIEWS_SINCE: u16 = 5;
 /// The first version with the present merge, which waits until all members have it. A replica that runs it also ends borrowed
 /// horizons at once, and repairs writes of majorities as far as the members tell it what it has missed.
 const MENDED_SINCE: u16 = 6;
+/// The first version in which writes wait for a majority by default, members answer a `MatchingRead`, and counters have offsets.
+/// A replica that runs it also
+/// shrinks its batches after a loss, and syncs the documents that are hidden, or that change during a session.
+const MAJORITIES_SINCE: u16 = 7;
 /// For this long after a restore, a replica expects members that its backup does not know.
 const UNKNOWN_MEMBERS_FOR: Duration = Duration::from_secs(30 * 86_400);
 
@@ -127,6 +133,11 @@ pub struct Replica {
     /// The same for [`MENDED_SINCE`].
     #[serde(skip)]
     is_mended: bool,
+    /// The same for [`MAJORITIES_SINCE`].
+    #[serde(skip)]
+    adapts_sessions: bool,
+    #[serde(skip)]
+    batch_limits: BatchLimits,
     #[serde(skip)]
     reviews: Reviews,
     #[serde(skip)]
@@ -276,7 +287,7 @@ impl SyncIndex {
 }
 
 impl Protocol for Replica {
-    const VERSION: u16 = MENDED_SINCE;
+    const VERSION: u16 = MAJORITIES_SINCE;
     const OLDEST: u16 = 6;
     const EARLIEST: u16 = 3;
     type Config = Config;
@@ -300,6 +311,8 @@ impl Protocol for Replica {
             are_members_told: false,
             is_upgraded: false,
             is_mended: false,
+            adapts_sessions: false,
+            batch_limits: BatchLimits::default(),
             reviews: Reviews::default(),
             conflicts: Conflicts::default(),
             restored: None,
@@ -359,7 +372,9 @@ impl Protocol for Replica {
     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
         self.is_upgraded = cx.program_version >= REVIEWS_SINCE;
         self.is_mended = cx.program_version >= MENDED_SINCE;
+        self.adapts_sessions = cx.program_version >= MAJORITIES_SINCE;
         self.store.has_earlier_rules = cx.version < MENDED_SINCE;
+        self.store.has_earlier_counters = cx.version < MAJORITIES_SINCE;
         match input {
             Input::Start { log } => self.start(log, cx),
             Input::Timer { timer: Timer::Save } => self.save(cx),
@@ -584,7 +599,12 @@ impl Replica {
             Message::Open { session, collection, epoch, catalogue, versions, body } => {
                 self.reviews.on_session(from);
                 self.send_catalogue(from, catalogue, cx);
-                self.on_open(from, OpenRequest { id: session, collection, epoch, versions, body: &body }, cx);
+                let has_same_catalogue = catalogue == self.catalogue;
+                self.on_open(
+                    from,
+                    OpenRequest { id: session, collection, epoch, has_same_catalogue, versions, body: &body },
+                    cx,
+                );
             }
             Message::Step { session, versions, body } => self.on_step(from, session, versions, &body, cx),
             Message::Documents { session, number, documents, last } => {
@@ -605,6 +625,7 @@ impl Replica {
                 }
             }
             Message::QuorumRead { read, request } => self.on_quorum_read(from, read, request, cx),
+            Message::MatchingRead { read, request } => self.on_matching_read(from, read, request, cx),
             Message::QuorumAnswer { read, changes } if self.reads.contains_key(&read) => {
                 self.on_quorum_answer(from, read, changes, cx);
             }
@@ -728,7 +749,11 @@ impl Replica {
                 let hash = key.hash(*id, state.as_bytes());
                 let seen = state.seen();
                 let origins: Vec<Stamp> = seen.writes().collect();
-                set.insert(&Entry { id: *id, version: seen.latest(), hash }, &origins);
+                let replaced = set.insert(&Entry { id: *id, version: seen.latest(), hash }, &origins);
+                if let Some(replaced) = replaced.filter(|_| self.adapts_sessions) {
+                    let exchanges = self.exchanges.values_mut().filter(|it| it.collection == *collection);
+                    exchanges.for_each(|exchange| exchange.note_replaced(&replaced));
+                }
             }
             store::Record::Changed { change: Change::Collection { name, state }, .. } => {
                 if self.indexes.get(name).is_none_or(|index| index.epoch != state.epoch) {

@@ -6,6 +6,7 @@ use seedbed_contract::ordered::OrderedSet;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Bytes, Probability};
 
+use crate::experiment::workload::copies::WriteCopies;
 use crate::experiment::workload::field::Field;
 use crate::reconcile::{Method, Order};
 use crate::{Deletes, Name};
@@ -158,8 +159,8 @@ settings! {
         /// Share of commands that delete a document.
         pub deletes: Probability = Probability::NEVER;
         /// Number of replicas that must have a write or a deletion on disk before its answer. The replica that the client
-        /// asks is one of them.
-        pub write_copies: u32 = 1, in 1..=10_000;
+        /// asks is one of them. With `"majority"`, a write waits for a majority while one can be reached, as in a cluster.
+        pub write_copies: WriteCopies = WriteCopies::Named(1);
         /// Number of replicas whose states a read of a document merges. The replica that the client asks is one of them.
         pub read_copies: u32 = 1, in 1..=10_000;
         /// The exponent of Zipf's law, by which commands draw their documents. With 0, all are equally popular.

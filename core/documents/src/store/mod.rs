@@ -35,6 +35,8 @@ pub struct Store {
     has_own_clock: bool,
     /// Whether it writes and merges as in version 5 of the protocol, because some member knows nothing else.
     pub(crate) has_earlier_rules: bool,
+    /// See [`WriteContext::has_earlier_counters`].
+    pub(crate) has_earlier_counters: bool,
     /// Tells this store apart from earlier ones of the replica, before it lost its disk; 0 if it is not set
     /// yet.
     incarnation: u32,
@@ -137,6 +139,7 @@ impl Store {
             clock,
             has_own_clock: false,
             has_earlier_rules: false,
+            has_earlier_counters: false,
             incarnation: 0,
             arrivals: 0,
             memory: 0,
@@ -156,8 +159,15 @@ impl Store {
     /// An empty store with the same settings.
     #[must_use]
     pub(crate) fn emptied(&self) -> Self {
-        let &Self { writer, has_own_clock, has_earlier_rules, incarnation, .. } = self;
-        Self { writer, has_own_clock, has_earlier_rules, incarnation, ..Self::new(self.node, self.limits) }
+        let &Self { writer, has_own_clock, has_earlier_rules, has_earlier_counters, incarnation, .. } = self;
+        Self {
+            writer,
+            has_own_clock,
+            has_earlier_rules,
+            has_earlier_counters,
+            incarnation,
+            ..Self::new(self.node, self.limits)
+        }
     }
 
     /// The number that tells this store apart from earlier ones of the replica; 0 if it is not set yet.
@@ -350,7 +360,8 @@ impl Store {
         let (_, schema) = self.index(name.as_str())?.0.created.as_ref().ok_or(Refusal::NoSuchCollection)?;
         let stamp = Stamp { time: self.clock().max(state.version()).time + 1, writer: self.writer };
         let writing = WriteContext::new(id, schema, &self.limits, stamp);
-        state.patch(patch, &WriteContext { has_earlier_rules: self.has_earlier_rules, replaced, ..writing })
+        let &Self { has_earlier_rules, has_earlier_counters, .. } = self;
+        state.patch(patch, &WriteContext { has_earlier_rules, has_earlier_counters, replaced, ..writing })
     }
 
     /// Deletes a document that has outlived its collection.
@@ -426,6 +437,11 @@ impl Store {
         body: &Json,
         wall: Time,
     ) -> Result<Vec<WriteResult>, Refusal> {
+        self.matching(name, body)?.into_iter().map(|id| self.delete(name, id, None, wall)).collect()
+    }
+
+    /// The documents that [`delete_matching`](Self::delete_matching) would delete, in ascending order.
+    pub(crate) fn matching(&self, name: &str, body: &Json) -> Result<Vec<DocumentId>, Refusal> {
         let (_, index) = self.index(name)?;
         if !body.as_str().starts_with('{') {
             return Err(Refusal::NotAnObject);
@@ -436,12 +452,8 @@ impl Store {
             let found = members(found.as_str()).filter(|(name, _)| names_itself || name != ID_FIELD);
             found.eq(members(body.as_str()))
         };
-        let ids: Vec<_> = index
-            .by_id(None, false)
-            .filter(|(id, entry)| is_wanted(*id, &entry.state))
-            .map(|(id, _)| id)
-            .collect();
-        ids.into_iter().map(|id| self.delete(name, id, None, wall)).collect()
+        let matches = index.by_id(None, false).filter(|(id, entry)| is_wanted(*id, &entry.state));
+        Ok(matches.map(|(id, _)| id).collect())
     }
 
     /// Returns a document.
@@ -603,6 +615,7 @@ impl Store {
         let writing = WriteContext {
             has_past: stored.is_complete,
             has_earlier_rules: self.has_earlier_rules,
+            has_earlier_counters: self.has_earlier_counters,
             ..WriteContext::new(id, schema, &self.limits, stamp)
         };
         let old = stored.index.get(id).map(|entry| &entry.state);

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::marker::PhantomData;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use seedbed_core_documents::replica::{Command, DocumentView, Reply};
 use seedbed_core_documents::{DocumentId, Name, Pointer};
@@ -15,8 +16,9 @@ use crate::{Error, Refusal};
 /// Documents of type `T`, which every replica can read and write, even offline: see [`Node::collection`](crate::Node::collection).
 ///
 /// `T` must serialize as a JSON object of at most 1 MiB, without a field `_id`, NaN or infinities. An ID is a text of 1 to 512 bytes.
-/// A write returns when it is on this replica's disk. Reads are local, so they may lack recent writes of other replicas:
-/// see [`with_copies`](Self::with_copies).
+/// A write returns when a majority of the replicas has it on disk. If none can be reached, this replica takes it alone: see
+/// [`unconfirmed_writes`](Self::unconfirmed_writes). Reads are local, so they may lack recent writes of other replicas: see
+/// [`with_copies`](Self::with_copies).
 ///
 /// # Errors
 /// Each call can return [`Error::Refused`], [`Error::NoAnswer`] and [`Error::Stopped`], and each read [`Error::Decode`]. A write
@@ -24,7 +26,9 @@ use crate::{Error, Refusal};
 pub struct Collection<T> {
     pub(super) lives: Lives,
     pub(super) name: Name,
-    copies: u32,
+    /// `None` for the default.
+    copies: Option<u32>,
+    unconfirmed_writes: AtomicU64,
     values: PhantomData<fn(T) -> T>,
 }
 
@@ -39,7 +43,8 @@ pub struct Document<T> {
 }
 
 impl<T> Collection<T> {
-    /// The same collection, whose writes return when `copies` replicas have them on disk, this one included.
+    /// The same collection, whose writes return when `copies` replicas have them on disk, this one included. With 1, they wait
+    /// for no other replica.
     ///
     /// [`get`](Self::get) and [`siblings`](Self::siblings) then merge the states of `copies` replicas. If the numbers of a write and
     /// of a later read add up to more than all replicas, the read has that write. [`find`](Self::find) has no quorum, and returns an
@@ -49,7 +54,16 @@ impl<T> Collection<T> {
     /// If too many calls wait already, either returns [`Refusal::Busy`], and has no effect.
     #[must_use]
     pub fn with_copies(&self, copies: u32) -> Self {
-        Self { copies, ..self.clone() }
+        Self { copies: Some(copies), ..self.clone() }
+    }
+
+    /// The number of writes through this value that have returned `Ok`, although no majority had confirmed them. Such a write is on
+    /// this replica's disk, and spreads later. But an earlier write of another replica may replace it.
+    ///
+    /// Each clone counts its own writes, from zero. To ask about one write, compare the numbers before and after it.
+    #[must_use]
+    pub fn unconfirmed_writes(&self) -> u64 {
+        self.unconfirmed_writes.load(Ordering::Relaxed)
     }
 
     /// Adds a document under a new ID, which it returns. No other replica can choose the same one.
@@ -141,7 +155,7 @@ impl<T> Collection<T> {
     where
         T: DeserializeOwned,
     {
-        if self.copies != 1 {
+        if self.copies.is_some_and(|copies| copies != 1) {
             return Err(Error::invalid(
                 "only a single document can be read from several replicas: call `find` without `with_copies`",
             ));
@@ -178,7 +192,7 @@ impl<T> Collection<T> {
     }
 
     pub(super) const fn new(lives: Lives, name: Name) -> Self {
-        Self { lives, name, copies: 1, values: PhantomData }
+        Self { lives, name, copies: None, unconfirmed_writes: AtomicU64::new(0), values: PhantomData }
     }
 
     async fn view(&self, id: &str) -> Result<Option<DocumentView>, Error> {
@@ -195,14 +209,21 @@ impl<T> Collection<T> {
     }
 
     async fn write(&self, command: Command) -> Result<Reply, Error> {
-        write(&self.lives, self.with_quorum(command)?).await
+        match write(&self.lives, self.with_quorum(command)?).await? {
+            Reply::Unconfirmed(reply) => {
+                self.unconfirmed_writes.fetch_add(1, Ordering::Relaxed);
+                Ok(*reply)
+            }
+            reply => Ok(reply),
+        }
     }
 
     fn with_quorum(&self, command: Command) -> Result<Command, Error> {
         match self.copies {
-            0 => Err(Error::invalid("0 copies: expected at least 1")),
-            1 => Ok(command),
-            copies => Ok(Command::WriteCopies { command: Box::new(command), copies }),
+            None if !command.is_read() => Ok(Command::Majority(Box::new(command))),
+            None | Some(1) => Ok(command),
+            Some(0) => Err(Error::invalid("0 copies: expected at least 1")),
+            Some(copies) => Ok(Command::WriteCopies { command: Box::new(command), copies }),
         }
     }
 }
@@ -210,7 +231,7 @@ impl<T> Collection<T> {
 /// This is written by hand, because a derive would require `T: Clone`.
 impl<T> Clone for Collection<T> {
     fn clone(&self) -> Self {
-        Self { lives: self.lives.clone(), name: self.name.clone(), ..*self }
+        Self { copies: self.copies, ..Self::new(self.lives.clone(), self.name.clone()) }
     }
 }
 

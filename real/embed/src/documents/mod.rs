@@ -85,7 +85,7 @@ impl Node {
 /// Creates a collection, or adds atomic fields to it. Does nothing if its schema differs in another way.
 async fn create(lives: &Lives, name: &Name, schema: &seedbed_core_documents::Schema) -> Result<(), Error> {
     let command = Command::CreateCollection { collection: name.clone(), schema: schema.clone() };
-    match write(lives, command).await {
+    match write(lives, Command::Majority(Box::new(command))).await {
         Ok(_) | Err(Error::Refused(Refusal::CollectionExists)) => Ok(()),
         Err(error) => Err(error),
     }

@@ -128,7 +128,10 @@ fn patches_of_one_creation_merge_but_two_creations_do_not() {
         assert_fails!(at_a.with_copies(2).find(&Query::all()).await, Error::InvalidArgument(_));
         b.stop().await?;
         at_a.put("twice", &json!({ "a": 1, "n": 10 })).await?;
-        at_a.patch("once", &json!({ "a": 1, "n": { "$add": 10 } })).await?;
+        let alone = at_a.clone();
+        alone.patch("once", &json!({ "a": 1, "n": { "$add": 10 } })).await?;
+        alone.with_copies(1).patch("once", &json!({ "a": 1 })).await?;
+        assert_eq!(alone.unconfirmed_writes(), 1);
         let patch = json!({ "title": "A", "tags": { "$add": ["a"] } });
         let at_both = at_a.with_copies(2);
         let (write, read) = tokio::join!(at_both.patch("other", &patch), at_both.get("other"));

@@ -184,7 +184,7 @@ impl Drawn {
             "documents" => &[
                 &["documents = 3", "documents = 50"],
                 &["deletes = 0.0", "deletes = 0.1"],
-                &["write_copies = 1", "write_copies = 2"],
+                &["write_copies = 1", "write_copies = 2", "write_copies = 'majority'"],
                 &["read_copies = 1", "read_copies = 2"],
             ],
             "files" => &[

@@ -17,7 +17,7 @@ use seedbed_real::commands::{Done, Verdict};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::{Endpoint, collection, dump, page};
+use super::{Copies, Endpoint, RISKS_WITHOUT_MAJORITY, UNCONFIRMED, collection, dump, page};
 
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
@@ -50,6 +50,8 @@ pub(super) struct Import {
     /// How long to retry when the node stops answering, in seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     retry_for: u64,
+    #[command(flatten)]
+    copies: Copies,
 }
 
 /// The approximate size of a request in bytes, and its maximum number of documents.
@@ -73,6 +75,8 @@ struct Batch {
 struct Tally {
     written: u64,
     refused: u64,
+    /// The documents of the requests that no majority has confirmed.
+    unconfirmed: u64,
     /// The last line of which it is known what became of it.
     line: u64,
     /// Whether the node has answered before.
@@ -96,7 +100,7 @@ impl Import {
             let kind = [("Content-Type", "application/json")];
             let body = schema.as_ref().map(ToString::to_string).unwrap_or_default();
             let kind: &[_] = if body.is_empty() { &[] } else { &kind };
-            match client.send(Method::PUT, &collection(&self.collection, ""), kind, &body) {
+            match client.send(Method::PUT, &collection(&self.collection, &self.copies.query()), kind, &body) {
                 Err(refused) if refused.status == Some(409) => {}
                 made => drop(made?),
             }
@@ -116,8 +120,13 @@ impl Import {
             converted.with_context(|| format!("{} is not valid JSON", self.name()))
         });
         progress.finish();
-        let Tally { written, refused, line, is_known } = tally;
+        let Tally { written, refused, unconfirmed, line, is_known } = tally;
         eprintln!("{written} documents imported from {}", self.name());
+        if unconfirmed > 0 {
+            eprintln!(
+                "warning: no majority has confirmed the import of up to {unconfirmed} documents: {RISKS_WITHOUT_MAJORITY}"
+            );
+        }
         if let Err(error) = done {
             eprintln!("all lines up to {line} are done; to continue from there: --skip {line}");
             return match error.downcast_ref::<ClientError>() {
@@ -185,14 +194,14 @@ impl Import {
 
     /// Writes a batch; again, if nobody knows what became of it: its documents have names.
     fn send(&self, client: &Client, batch: Batch, tally: &mut Tally) -> anyhow::Result<()> {
-        let path = collection(&self.collection, "/bulk");
+        let path = collection(&self.collection, "/bulk") + &self.copies.query();
         let end = Instant::now() + Duration::from_secs(self.retry_for);
         let mut backoff = Backoff::default();
-        let answer = loop {
+        let (status, answer) = loop {
             let sent =
                 client.send(Method::POST, &path, &[("Content-Type", "application/x-ndjson")], &batch.body);
             match sent {
-                Ok(answer) => break answer.json()?,
+                Ok(answer) => break (answer.status, answer.json()?),
                 Err(refused) if tally.is_known && may_pass(&refused) && Instant::now() < end => {
                     backoff.pause_after(&refused);
                 }
@@ -200,7 +209,9 @@ impl Import {
             }
         };
         tally.is_known = true;
-        tally.written += answer["written"].as_u64().unwrap_or_default();
+        let written = answer["written"].as_u64().unwrap_or_default();
+        tally.written += written;
+        tally.unconfirmed += if status == UNCONFIRMED { written } else { 0 };
         for refused in answer["refused"].as_array().into_iter().flatten() {
             tally.refused += 1;
             if tally.refused <= TOLD_MAX {

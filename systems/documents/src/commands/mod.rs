@@ -11,9 +11,9 @@ use std::num::NonZeroU32;
 
 use anyhow::Context;
 use clap::{Args, Subcommand};
-use seedbed_real::commands::client::Endpoint;
 use seedbed_real::commands::client::Method;
 use seedbed_real::commands::client::settle;
+use seedbed_real::commands::client::{Answer, Endpoint};
 use seedbed_real::commands::{Done, Verdict, print};
 use seedbed_transport::http::rest::escaped;
 use serde_json::Value;
@@ -25,6 +25,11 @@ pub struct Docs {
     #[command(subcommand)]
     verb: Verb,
 }
+
+/// The status of a write that no majority has confirmed.
+const UNCONFIRMED: u16 = 202;
+const RISKS_WITHOUT_MAJORITY: &str =
+    "this replica has it on disk, and passes it on later, but an earlier write may replace it";
 
 const EXAMPLES: &str = "Examples, with the replicas that `seedbed up documents` starts:
   export SEEDBED_API=http://127.0.0.1:7200 SEEDBED_TOKEN_FILE=.seedbed/documents/token
@@ -80,7 +85,8 @@ struct AnyReplica {
 
 #[derive(Args, Debug)]
 struct Copies {
-    /// Wait until N replicas, including this one, have the write on disk. If too few do, the write still stays.
+    /// Wait until N replicas, including this one, have the write on disk. If too few do, the command fails, but the write stays.
+    /// Default: a majority while one can be reached.
     #[arg(long, value_name = "N")]
     copies: Option<NonZeroU32>,
 }
@@ -184,11 +190,8 @@ impl Docs {
             Verb::Create(create) => create.execute(),
             Verb::Drop(drop) => {
                 let path = collection(&drop.collection, &drop.copies.query());
-                drop.endpoint
-                    .client()?
-                    .send(Method::DELETE, &path, &[], "")
-                    .map(|_| Verdict::Holds)
-                    .map_err(Into::into)
+                let answer = drop.endpoint.client()?.send(Method::DELETE, &path, &[], "");
+                answer.map(|answer| written(&answer)).map_err(Into::into)
             }
             Verb::List(list) => list.execute(),
             Verb::Add(add) => {
@@ -248,10 +251,18 @@ fn write(
         .filter_map(|(name, value)| Some((name, value?)))
         .collect();
     let answer = endpoint.client()?.send(method, path, &headers, &body)?;
-    let written = answer.json()?;
-    let word = |name: &str| written[name].as_str().unwrap_or_default().to_owned();
+    let fields = answer.json()?;
+    let word = |name: &str| fields[name].as_str().unwrap_or_default().to_owned();
     print(&format!("{} {}\n", word("_id"), word("version")))?;
-    Ok(Verdict::Holds)
+    Ok(written(&answer))
+}
+
+/// The verdict on a write that the replica has taken. Tells the user if no majority has confirmed it.
+fn written(answer: &Answer) -> Verdict {
+    if answer.status == UNCONFIRMED {
+        eprintln!("warning: no majority has confirmed the write: {RISKS_WITHOUT_MAJORITY}");
+    }
+    Verdict::Holds
 }
 
 impl Create {
@@ -260,8 +271,7 @@ impl Create {
         let headers = [("Content-Type", "application/json")];
         let headers = if body.is_empty() { &[][..] } else { &headers[..] };
         let path = collection(&self.collection, &self.copies.query());
-        self.endpoint.client()?.send(Method::PUT, &path, headers, &body)?;
-        Ok(Verdict::Holds)
+        Ok(written(&self.endpoint.client()?.send(Method::PUT, &path, headers, &body)?))
     }
 }
 
@@ -303,8 +313,7 @@ impl Delete {
         let path = document(&self.collection, &self.id) + &self.copies.query();
         let tag = self.if_match.as_ref().map(|version| format!("\"{version}\""));
         let headers: Vec<_> = tag.as_deref().map(|tag| ("If-Match", tag)).into_iter().collect();
-        self.endpoint.client()?.send(Method::DELETE, &path, &headers, "")?;
-        Ok(Verdict::Holds)
+        Ok(written(&self.endpoint.client()?.send(Method::DELETE, &path, &headers, "")?))
     }
 }
 

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use seedbed_core_documents::replica::{Command, Replica, Reply};
@@ -12,7 +12,7 @@ use seedbed_core_documents::{DocumentId, Name};
 use seedbed_transport::http::rest::json_text;
 use seedbed_transport::http::{ApiState, Problem};
 
-use super::copies::Copies;
+use super::copies::{Answered, Copies, status};
 use super::errors;
 use super::target::{self, InCollection, Key};
 
@@ -40,7 +40,7 @@ pub(super) async fn write(
     path: InCollection,
     request: Request,
 ) -> Result<Response, Problem> {
-    let (collection, copies) = (target::collection(path)?, Copies::read(request.uri())?);
+    let (collection, copies) = (target::collection(path)?, Copies::of_write(request.uri())?);
     let payload = api.body(request, &["application/x-ndjson"], BULK_BODY_MAX).await?;
     let lines = lines(&payload.bytes)?;
     let asked = stream::iter(together(lines)).map(|lines| {
@@ -49,9 +49,13 @@ pub(super) async fn write(
     });
     let mut outcomes = std::pin::pin!(asked.buffered(AT_ONCE));
     let (mut ids, mut refused, mut count) = (String::new(), String::new(), 0usize);
+    let mut are_all_confirmed = true;
     while let Some(part) = outcomes.next().await {
         let part = match part {
-            Ok(part) => part,
+            Ok((part, is_confirmed)) => {
+                are_all_confirmed &= is_confirmed;
+                part
+            }
             Err((line, problem)) => {
                 // Later parts are under way. The status 503 is true only if the node refuses each of them, too.
                 let mut is_untouched = count == 0 && is_unavailable(&problem);
@@ -79,7 +83,8 @@ pub(super) async fn write(
             }
         }
     }
-    Ok(json_text(format!("{{\"written\":{count},\"ids\":[{ids}],\"refused\":[{refused}]}}")))
+    let body = json_text(format!("{{\"written\":{count},\"ids\":[{ids}],\"refused\":[{refused}]}}"));
+    Ok((status(StatusCode::OK, are_all_confirmed), body).into_response())
 }
 
 /// The lines that hold something, with their numbers from 1.
@@ -129,13 +134,13 @@ fn ended(line: usize, count: usize, problem: Problem) -> Problem {
     Problem::new(problem.status, detail)
 }
 
-/// Writes a few lines by one command. An error is the node's, or that there is no such collection.
+/// Writes a few lines by one command, and tells whether that is confirmed. An error is the node's, or that there is no such collection.
 async fn ask(
     api: &ApiState<Replica>,
     copies: Copies,
     collection: &Name,
     lines: Vec<(usize, Bytes)>,
-) -> Result<Vec<Outcome>, (usize, Problem)> {
+) -> Result<(Vec<Outcome>, bool), (usize, Problem)> {
     let first = lines.first().map_or(1, |(number, _)| *number);
     let (mut outcomes, mut documents) = (Vec::<Outcome>::with_capacity(lines.len()), Vec::new());
     let mut sent = Vec::new();
@@ -149,10 +154,11 @@ async fn ask(
         }
     }
     let command = Command::WriteDocuments { collection: collection.clone(), documents };
-    let replied = match copies.ask(api, command).await {
-        Ok(Reply::WrittenEach(each)) if each.len() == sent.len() => each,
-        Ok(other) => return Err((first, errors::unexpected(other))),
-        Err(problem) => return Err((first, problem)),
+    let Answered { reply, is_confirmed } =
+        copies.ask(api, command).await.map_err(|problem| (first, problem))?;
+    let replied = match reply {
+        Reply::WrittenEach(each) if each.len() == sent.len() => each,
+        other => return Err((first, errors::unexpected(other))),
     };
     let replied = replied.into_iter().map(|one| one.map_err(|refusal| errors::problem(&refusal)));
     let told = |((number, key), replied): ((usize, Option<Key>), Result<DocumentId, Problem>)| {
@@ -160,5 +166,5 @@ async fn ask(
     };
     outcomes.extend(sent.into_iter().zip(replied).map(told));
     outcomes.sort_by_key(|(number, _)| *number);
-    Ok(outcomes)
+    Ok((outcomes, is_confirmed))
 }

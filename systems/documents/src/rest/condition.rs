@@ -1,11 +1,12 @@
 //! Conditional writes of documents. The entity tag of a document is its version, and a document has no time of modification.
 
+use axum::http::StatusCode;
 use seedbed_core_documents::replica::{Command, DocumentView, Replica, Reply, Version};
 use seedbed_core_documents::{DocumentId, Name, Refusal};
 use seedbed_transport::http::conditions::{ATTEMPTS_MAX, Conditions, Simple, Validators, contended};
 use seedbed_transport::http::{ApiState, Problem};
 
-use super::copies::Copies;
+use super::copies::{Answered, Copies};
 use super::errors;
 
 /// What a write may continue from.
@@ -45,7 +46,7 @@ impl Write<'_> {
     pub(super) async fn run(
         &self,
         command: impl Fn(Precondition) -> Result<Command, Problem>,
-    ) -> Result<(Precondition, Reply), Problem> {
+    ) -> Result<(Precondition, Answered), Problem> {
         let known = match self.conditions.simple() {
             Some(Simple::Anything) => Some(Precondition::Anything),
             Some(Simple::Version(version)) => Some(Precondition::Version(version)),
@@ -55,23 +56,36 @@ impl Write<'_> {
             return Ok((known, self.copies.ask(self.api, command(known)?).await?));
         }
         for attempt in 0..ATTEMPTS_MAX {
-            let current = found(self.api, self.collection, self.id).await?.map(|found| found.version);
+            // This replica may only lack a write that the others have, such as the creation of the collection.
+            let may_be_stale = attempt == 0 && self.copies.are_several();
+            let current = found(self.api, self.collection, self.id).await;
+            let current = match current {
+                Err(absent) if absent.status == StatusCode::NOT_FOUND && may_be_stale => {
+                    self.catch_up().await?;
+                    continue;
+                }
+                current => current?.map(|found| found.version),
+            };
             let verdict = self.conditions.check_write(current.map(Validators::of_version).as_ref());
-            if verdict.is_err() && attempt == 0 && self.copies.are_several() {
-                // This replica may only lack a write that the others have.
-                let read = Command::GetDocument { collection: self.collection.clone(), id: self.id };
-                self.copies.ask(self.api, read).await?;
+            if verdict.is_err() && may_be_stale {
+                self.catch_up().await?;
                 continue;
             }
             verdict?;
             let unchanged = current.map_or(Precondition::Absence, Precondition::Version);
             match self.copies.ask(self.api, command(unchanged)?).await? {
                 // Somebody has changed the document since the look.
-                Reply::Refused(Refusal::HasChanged | Refusal::DocumentExists) => {}
-                reply => return Ok((unchanged, reply)),
+                Answered { reply: Reply::Refused(Refusal::HasChanged | Refusal::DocumentExists), .. } => {}
+                answered => return Ok((unchanged, answered)),
             }
         }
         Err(contended())
+    }
+
+    /// Merges the states that the other replicas of the write have of the document.
+    async fn catch_up(&self) -> Result<(), Problem> {
+        let read = Command::GetDocument { collection: self.collection.clone(), id: self.id };
+        self.copies.ask(self.api, read).await.map(drop)
     }
 }
 

@@ -62,7 +62,7 @@ pub(super) async fn document(
     let asked = rest::pairs(uri.query(), &["siblings", "copies"])?;
     let siblings = asked.iter().find(|(name, _)| name == "siblings");
     let siblings = siblings.map_or(Ok(false), |(name, value)| rest::flag(name, value))?;
-    let found = match Copies::read(&uri)?.ask(&api, Command::GetDocument { collection, id }).await? {
+    let found = match Copies::of_read(&uri)?.ask(&api, Command::GetDocument { collection, id }).await?.reply {
         Reply::Document(found) => found,
         other => return Err(errors::unexpected(other)),
     };

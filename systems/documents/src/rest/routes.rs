@@ -28,6 +28,9 @@ const CHANGED: Answer =
 const UNFIT: Answer = (422, "The body is JSON, but not a valid document or change.", Body::Problem);
 const LARGE: Answer = (413, "The request body or the resulting document is too large.", Body::Problem);
 
+const UNCONFIRMED: &str = "This replica has the write on disk, but no majority has confirmed it. It spreads later, and may lose to an \
+                           earlier write.";
+
 const PUT_DONE: &str = "The document is on disk; 201 if it is new. The answer has an `ETag` if a reader gets exactly the bytes \
                         that were sent.";
 
@@ -39,8 +42,8 @@ const COPIES: Parameter = Parameter {
     name: "copies",
     place: Place::Query,
     about: "Answer when this many replicas have the write on disk. If too few make progress for five seconds, the answer is 504 \
-            and tells how many have it. The write stays in any case.",
-    schema: || json!({ "type": "integer", "minimum": 1, "default": 1 }),
+            and tells how many have it. The write stays in any case. Default: a majority while one can be reached, and else 202.",
+    schema: || json!({ "type": "integer", "minimum": 1 }),
 };
 
 const NAME: Parameter = Parameter {
@@ -178,6 +181,7 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
             "Creates a collection. Without a schema in the body, the last write wins in each field of a document.",
             &[
                 (201, "The collection is created, or has got the atomic fields that it lacked.", Body::Json("Collection")),
+                (202, UNCONFIRMED, Body::Json("Collection")),
                 (409, "The collection exists already, or the limit of collections is reached.", Body::Problem),
                 (422, "The schema is invalid, or has atomic fields before all members are upgraded.", Body::Problem),
                 NO_REPLY,
@@ -196,7 +200,14 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
             "delete",
             COLLECTION,
             "Deletes a collection with all its documents.",
-            &[(204, "The collection is deleted.", Body::Nothing), NO_COLLECTION, NODE_DOWN, NO_REPLY, DISK_FULL],
+            &[
+                (202, UNCONFIRMED, Body::Nothing),
+                (204, "The collection is deleted.", Body::Nothing),
+                NO_COLLECTION,
+                NODE_DOWN,
+                NO_REPLY,
+                DISK_FULL,
+            ],
         )
         .with(WRITE_COLLECTION)
         .within(Scope::Path("collection"))
@@ -226,6 +237,7 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
             "Adds a document. Without an `_id`, the document gets a new one.",
             &[
                 (201, "The document is on disk. `Location` is its path, `ETag` its version.", Body::Json("Written")),
+                (202, UNCONFIRMED, Body::Json("Written")),
                 NO_COLLECTION,
                 (409, "A document with this `_id` exists already.", Body::Problem),
                 LARGE,
@@ -270,6 +282,7 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
             &[
                 (200, PUT_DONE, Body::Json("Written")),
                 (201, PUT_DONE, Body::Json("Written")),
+                (202, UNCONFIRMED, Body::Json("Written")),
                 NO_COLLECTION,
                 CHANGED,
                 LARGE,
@@ -291,6 +304,7 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
             "Changes a document with a merge patch (RFC 7396).",
             &[
                 (200, "The document is on disk. `ETag` is its version.", Body::Json("Written")),
+                (202, UNCONFIRMED, Body::Json("Written")),
                 NO_DOCUMENT,
                 CHANGED,
                 LARGE,
@@ -310,7 +324,15 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
             "delete",
             DOCUMENT,
             "Deletes a document.",
-            &[(204, "The document is deleted.", Body::Nothing), NO_DOCUMENT, CHANGED, NODE_DOWN, NO_REPLY, DISK_FULL],
+            &[
+                (202, UNCONFIRMED, Body::Nothing),
+                (204, "The document is deleted.", Body::Nothing),
+                NO_DOCUMENT,
+                CHANGED,
+                NODE_DOWN,
+                NO_REPLY,
+                DISK_FULL,
+            ],
         )
         .with(WRITE_DOCUMENT)
         .within(Scope::Path("collection")),
@@ -324,6 +346,7 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
              repeat the request.",
             &[
                 (200, "The `_id` of each document that is on disk, and the refused lines.", Body::Json("Bulk")),
+                (202, UNCONFIRMED, Body::Json("Bulk")),
                 NO_COLLECTION,
                 LARGE,
                 NODE_DOWN,
@@ -344,6 +367,7 @@ pub(super) const ROUTES: &[Route<ApiState<Replica>>] = &[
             "Deletes all documents that equal the body, apart from their `_id`.",
             &[
                 (200, "The `_id` of each deleted document.", Body::Json("Deleted")),
+                (202, UNCONFIRMED, Body::Json("Deleted")),
                 NO_COLLECTION,
                 UNFIT,
                 NO_REPLY,

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::condition::{self, Precondition, Write};
-use super::copies::Copies;
+use super::copies::{Answered, Copies, status};
 use super::errors;
 use super::target::{self, InCollection, InDocument, Key};
 
@@ -96,7 +96,7 @@ pub(super) async fn create(
     path: InCollection,
     request: Request,
 ) -> Result<Response, Problem> {
-    let (collection, copies) = (target::collection(path)?, Copies::read(request.uri())?);
+    let (collection, copies) = (target::collection(path)?, Copies::of_write(request.uri())?);
     let plan = match target::optional(&api, request).await? {
         None => Plan::default(),
         // A list would pass for the fields in their order.
@@ -112,8 +112,10 @@ pub(super) async fn create(
     };
     let schema = plan.schema()?;
     let body = format!("{{\"collection\":\"{collection}\"}}");
-    match copies.ask(&api, Command::CreateCollection { collection, schema }).await? {
-        Reply::Done => Ok((StatusCode::CREATED, json_text(body)).into_response()),
+    let Answered { reply, is_confirmed } =
+        copies.ask(&api, Command::CreateCollection { collection, schema }).await?;
+    match reply {
+        Reply::Done => Ok((status(StatusCode::CREATED, is_confirmed), json_text(body)).into_response()),
         other => Err(errors::unexpected(other)),
     }
 }
@@ -123,9 +125,10 @@ pub(super) async fn drop(
     path: InCollection,
     uri: Uri,
 ) -> Result<StatusCode, Problem> {
-    let (collection, copies) = (target::collection(path)?, Copies::read(&uri)?);
-    match copies.ask(&api, Command::DeleteCollection { collection }).await? {
-        Reply::Done => Ok(StatusCode::NO_CONTENT),
+    let (collection, copies) = (target::collection(path)?, Copies::of_write(&uri)?);
+    let Answered { reply, is_confirmed } = copies.ask(&api, Command::DeleteCollection { collection }).await?;
+    match reply {
+        Reply::Done => Ok(status(StatusCode::NO_CONTENT, is_confirmed)),
         other => Err(errors::unexpected(other)),
     }
 }
@@ -135,19 +138,20 @@ pub(super) async fn add(
     path: InCollection,
     request: Request,
 ) -> Result<Response, Problem> {
-    let (collection, copies) = (target::collection(path)?, Copies::read(request.uri())?);
+    let (collection, copies) = (target::collection(path)?, Copies::of_write(request.uri())?);
     let document = target::json(&api, request, &["application/json"]).await?;
     let key = Key::of(&document)?;
-    let reply = copies.ask(&api, Command::AddDocument { collection: collection.clone(), document }).await?;
-    added(&collection, key, reply)
+    let answered =
+        copies.ask(&api, Command::AddDocument { collection: collection.clone(), document }).await?;
+    added(&collection, key, answered)
 }
 
 /// What is told of a new document. `key` is the `_id` that the request has named.
-fn added(collection: &Name, key: Option<Key>, reply: Reply) -> Result<Response, Problem> {
-    let Reply::Written { id, .. } = reply else { return Err(errors::unexpected(reply)) };
+fn added(collection: &Name, key: Option<Key>, answered: Answered) -> Result<Response, Problem> {
+    let Reply::Written { id, .. } = answered.reply else { return Err(errors::unexpected(answered.reply)) };
     let key = Key::written(id, key);
     let location = format!("/api/v1/collections/{collection}/documents/{}", rest::escaped(&key.to_string()));
-    let mut response = written(StatusCode::CREATED, &key, reply)?;
+    let mut response = written(StatusCode::CREATED, &key, answered)?;
     if let Ok(location) = HeaderValue::try_from(location) {
         response.headers_mut().insert(header::LOCATION, location);
     }
@@ -155,11 +159,16 @@ fn added(collection: &Name, key: Option<Key>, reply: Reply) -> Result<Response, 
 }
 
 /// What is told of a write.
-fn written(status: StatusCode, key: &Key, reply: Reply) -> Result<Response, Problem> {
+fn written(
+    usual: StatusCode,
+    key: &Key,
+    Answered { reply, is_confirmed }: Answered,
+) -> Result<Response, Problem> {
     match reply {
         Reply::Written { version, .. } => {
             let body = json_text(format!("{{\"_id\":{},\"version\":\"{version}\"}}", key.json()));
-            Ok((status, [(header::ETAG, conditions::tag(version))], body).into_response())
+            Ok((status(usual, is_confirmed), [(header::ETAG, conditions::tag(version))], body)
+                .into_response())
         }
         other => Err(errors::unexpected(other)),
     }
@@ -171,7 +180,7 @@ pub(super) async fn put(
     headers: HeaderMap,
     request: Request,
 ) -> Result<Response, Problem> {
-    let ((collection, key), copies) = (target::document(path)?, Copies::read(request.uri())?);
+    let ((collection, key), copies) = (target::document(path)?, Copies::of_write(request.uri())?);
     let (document, is_canonical) = target::json_as_sent(&api, request, &["application/json"]).await?;
     let sent = is_canonical.then(|| document.clone());
     let document = if key.is_name() { key.put_into(&document)? } else { document };
@@ -192,10 +201,10 @@ pub(super) async fn put(
         })
     };
     let mut response = match write.run(command).await? {
-        (Precondition::Absence, reply) => added(&collection, Some(key), reply)?,
-        (_, reply) => {
-            let is_new = matches!(reply, Reply::Written { is_new: true, .. });
-            written(if is_new { StatusCode::CREATED } else { StatusCode::OK }, &key, reply)?
+        (Precondition::Absence, answered) => added(&collection, Some(key), answered)?,
+        (_, answered) => {
+            let is_new = matches!(answered.reply, Reply::Written { is_new: true, .. });
+            written(if is_new { StatusCode::CREATED } else { StatusCode::OK }, &key, answered)?
         }
     };
     // RFC 9110, section 9.3.4: an entity tag says that a reader gets what was sent, byte by byte.
@@ -222,7 +231,7 @@ pub(super) async fn patch(
     headers: HeaderMap,
     request: Request,
 ) -> Result<Response, Problem> {
-    let ((collection, key), copies) = (target::document(path)?, Copies::read(request.uri())?);
+    let ((collection, key), copies) = (target::document(path)?, Copies::of_write(request.uri())?);
     let id = key.id;
     let patch = match target::json(&api, request, &PATCHES).await {
         // RFC 5789, section 2.2.
@@ -237,8 +246,8 @@ pub(super) async fn patch(
         let expected = precondition.of_existing()?;
         Ok(Command::UpdateDocument { collection: collection.clone(), id, patch: patch.clone(), expected })
     };
-    let (_, reply) = write.run(command).await?;
-    written(StatusCode::OK, &key, reply)
+    let (_, answered) = write.run(command).await?;
+    written(StatusCode::OK, &key, answered)
 }
 
 /// No state has this hash. A deletion that expects it deletes nothing, but waits for the copies of an earlier one.
@@ -250,17 +259,17 @@ pub(super) async fn delete(
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<StatusCode, Problem> {
-    let ((collection, Key { id, .. }), copies) = (target::document(path)?, Copies::read(&uri)?);
+    let ((collection, Key { id, .. }), copies) = (target::document(path)?, Copies::of_write(&uri)?);
     let conditions = Conditions::strict(&headers)?;
     let write = Write { api: &api, collection: &collection, id, conditions, copies };
     let command = |precondition: Precondition| {
         let expected = precondition.of_existing()?;
         Ok(Command::DeleteDocument { collection: collection.clone(), id, expected })
     };
-    let (_, reply) = match write.run(command).await {
+    let (_, Answered { reply, is_confirmed }) = match write.run(command).await {
         // The conditions were judged by a look, which may have seen a deletion with too few copies.
         Err(unmet) if matches!(unmet.status, StatusCode::NOT_FOUND | StatusCode::PRECONDITION_FAILED) => {
-            return Err(match copies.ask(&api, command(Precondition::Version(NO_VERSION))?).await? {
+            return Err(match copies.ask(&api, command(Precondition::Version(NO_VERSION))?).await?.reply {
                 Reply::Refused(Refusal::NoSuchDocument | Refusal::NoSuchCollection | Refusal::HasChanged) => {
                     unmet
                 }
@@ -270,7 +279,7 @@ pub(super) async fn delete(
         outcome => outcome?,
     };
     match reply {
-        Reply::Deleted { .. } => Ok(StatusCode::NO_CONTENT),
+        Reply::Deleted { .. } => Ok(status(StatusCode::NO_CONTENT, is_confirmed)),
         other => Err(errors::unexpected(other)),
     }
 }
@@ -280,10 +289,14 @@ pub(super) async fn delete_matching(
     path: InCollection,
     request: Request,
 ) -> Result<Response, Problem> {
-    let (collection, copies) = (target::collection(path)?, Copies::read(request.uri())?);
+    let (collection, copies) = (target::collection(path)?, Copies::of_write(request.uri())?);
     let document = target::json(&api, request, &["application/json"]).await?;
-    match copies.ask(&api, Command::DeleteMatching { collection, document }).await? {
-        Reply::Deleted { ids, .. } => Ok(rest::json(&json!({ "ids": ids }))),
+    let Answered { reply, is_confirmed } =
+        copies.ask(&api, Command::DeleteMatching { collection, document }).await?;
+    match reply {
+        Reply::Deleted { ids, .. } => {
+            Ok((status(StatusCode::OK, is_confirmed), rest::json(&json!({ "ids": ids }))).into_response())
+        }
         other => Err(errors::unexpected(other)),
     }
 }

@@ -80,9 +80,7 @@ impl History {
             let expected = schema.map(|kind| (kind, self.spec.document(&known)));
             assert_eq!(found.map(|kind| (kind, document)), expected, "n{node} after {:?}", self.steps);
             self.cluster.isolate(node);
-            // The documents of a deleted collection are not synced.
-            let is_synced = |write: &&usize| schema.is_some() || self.spec.is_of_collection(**write);
-            self.known[node as usize].extend(known.iter().filter(is_synced));
+            self.known[node as usize].extend(&known);
         }
     }
 
@@ -155,9 +153,9 @@ fn after_conflicting_schemas() {
     }
 }
 
-/// `PROPTEST_RNG_SEED=441645412` drew the history with the empty disk, when the test took the put as known to all replicas.
+/// `PROPTEST_RNG_SEED=441645412` drew the history with the empty disk.
 #[test]
-fn a_put_after_the_deletion_of_its_collection_stays_on_one_disk_until_the_next_creation() {
+fn a_put_after_the_deletion_of_its_collection_is_synced_before_the_next_creation() {
     for event in [Event::Settling, Event::EmptyDisk] {
         let mut history = History::new(&[Kind::Yielding]);
         history.write(1, Op::Drop);
@@ -165,6 +163,6 @@ fn a_put_after_the_deletion_of_its_collection_stays_on_one_disk_until_the_next_c
         history.suffer(0, event);
         history.write(0, Op::Create(Kind::Yielding));
         history.sync(ms(800));
-        assert_eq!(shown(history.cluster.store(2)).1.is_some(), event == Event::Settling);
+        assert!(shown(history.cluster.store(2)).1.is_some());
     }
 }

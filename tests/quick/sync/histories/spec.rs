@@ -44,7 +44,9 @@ struct Write {
     life: Option<usize>,
     /// Whether it has removed `a`.
     removes: bool,
-    /// The sum of its writer for `n`, if it has written a counter.
+    /// Whether it is a put that knows `n` to be a counter, in a document with a life.
+    sets_counter: bool,
+    /// The sum of its writer for `n` since the latest put, if it has written a counter in any other way.
     total: Option<i64>,
     /// Whether it has added to a plain number.
     continues_number: bool,
@@ -61,10 +63,6 @@ impl Spec {
 
     fn latest(&self, known: &Known, is_wanted: impl Fn(&Write) -> bool) -> Option<usize> {
         known.iter().copied().rfind(|write| is_wanted(&self.0[*write]))
-    }
-
-    pub(super) fn is_of_collection(&self, write: usize) -> bool {
-        matches!(self.0[write].op, Op::Create(_) | Op::Drop)
     }
 
     /// The latest creation counts, unless a deletion is later.
@@ -93,6 +91,13 @@ impl Spec {
         since.filter_map(|write| Some((self.0[*write].writer, self.0[*write].total?))).collect()
     }
 
+    /// The latest put, if it has set a counter.
+    fn number_of_counter(&self, writes: &Known) -> Option<&Write> {
+        self.latest(writes, |write| write.op == Op::Put)
+            .map(|put| &self.0[put])
+            .filter(|put| put.sets_counter)
+    }
+
     /// The document, even if its collection is deleted.
     pub(super) fn document(&self, known: &Known) -> Option<Fields> {
         let (_, writes) = self.of_life(known);
@@ -109,9 +114,18 @@ impl Spec {
         let put = self.latest(&writes, |write| write.op == Op::Put);
         let since: Known = writes.range(put.unwrap_or(0)..).copied().collect();
         let totals = self.totals(&writes);
-        let has_number = put.is_some_and(|put| self.0[put].total.is_none())
-            && (totals.is_empty() || since.iter().any(|write| self.0[*write].continues_number));
-        let count = totals.values().sum::<i64>() + if has_number { PUT_COUNT } else { 0 };
+        let (has_number, added) = match self.number_of_counter(&writes) {
+            // The latest number replaces all that its write had seen. Each other addition counts, whether earlier or later.
+            Some(put) => {
+                (true, (&writes - &put.past).iter().filter(|it| self.0[**it].op == Op::Add).count() as i64)
+            }
+            None => {
+                let is_continued =
+                    totals.is_empty() || since.iter().any(|write| self.0[*write].continues_number);
+                (put.is_some_and(|put| self.0[put].total.is_none()) && is_continued, totals.values().sum())
+            }
+        };
+        let count = added + if has_number { PUT_COUNT } else { 0 };
         let fields = [
             ("a", put.filter(|_| self.latest(&since, |write| write.removes).is_none()).map(|put| put as i64)),
             ("b", self.latest(&since, |write| write.op == Op::Patch).map(|patch| patch as i64)),
@@ -143,7 +157,8 @@ impl Spec {
             Op::Create(_) => schema.is_none(),
             Op::Drop | Op::Put => schema.is_some(),
             Op::Add if schema == Some(Kind::Plain) => {
-                exists && !self.totals(&self.of_life(known).1).is_empty()
+                let (_, writes) = self.of_life(known);
+                exists && (self.number_of_counter(&writes).is_some() || !self.totals(&writes).is_empty())
             }
             Op::Patch | Op::Null | Op::Add | Op::Delete => schema.is_some() && exists,
         }
@@ -157,18 +172,24 @@ impl Spec {
         let begins_life = (op == Op::Delete || op == Op::Put && shown.is_none())
             && (schema != Some(Kind::Yielding) || life.is_some());
         let has = |field: &str| shown.as_ref().is_some_and(|shown| shown.contains_key(field));
+        let life = if begins_life { Some(self.next()) } else { life };
+        let puts_counter = op == Op::Put && schema != Some(Kind::Plain);
         let write = Write {
             op,
             writer,
             past: known.clone(),
-            life: if begins_life { Some(self.next()) } else { life },
+            life,
             removes: op == Op::Null && has("a"),
+            sets_counter: puts_counter && life.is_some(),
             total: match op {
-                Op::Put if schema != Some(Kind::Plain) => Some(PUT_COUNT),
+                Op::Put if puts_counter && life.is_none() => Some(PUT_COUNT),
                 Op::Add => Some(totals.get(&writer).unwrap_or(&0) + 1),
                 _ => None,
             },
-            continues_number: op == Op::Add && totals.is_empty() && has("n"),
+            continues_number: op == Op::Add
+                && totals.is_empty()
+                && has("n")
+                && self.number_of_counter(&writes).is_none(),
         };
         known.insert(self.next());
         self.0.push(write);

@@ -79,6 +79,7 @@ fn conflict_of_effects(one: Fact<'_>, other: Fact<'_>) -> Option<&'static str> {
         return None;
     }
     match (one.effect, other.effect) {
+        (Overwrite(Value::Counter { .. }), Overwrite(Value::Counter { .. })) => Some(TWO_COUNTS),
         (Overwrite(_), Count { .. }) => Some(COUNT_AND_RESET),
         (Overwrite(Value::Json(_)), _) if one.path != other.path => Some(OBJECT_AND_MEMBER),
         (Overwrite(Value::Json(_)), Overwrite(Value::Json(_))) => Some(TWO_VALUES),

@@ -1,11 +1,12 @@
 //! What a document holds after some writes.
 //!
-//! A write has *effects*, which depend on what its replica showed: setting a counter from 3 to 5 adds 2. An effect *stands* unless
+//! A write has *effects*, which depend on what its replica showed: setting a set from [1] to [1, 2] adds 2. An effect *stands* unless
 //! another one undoes it. The document follows from the effects that stand.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_contract::Json;
+use seedbed_core_documents::Deletes;
 
 use super::{Document, Write, WriteId, Writes};
 use crate::operations::{
@@ -16,8 +17,7 @@ use crate::operations::{
 pub(super) enum Effect {
     /// Last writer wins: undoes all effects with earlier stamps at its path and below, seen or not.
     Overwrite(Value),
-    /// Changes a counter. A replica stores only the sum of its changes, so each one repeats those of its own that it saw
-    /// standing.
+    /// Changes a counter. Unless a [number](Value::Counter) stands, each change repeats those of its replica that it saw standing.
     Count {
         quarters: i32,
         repeats: Writes,
@@ -44,6 +44,10 @@ pub(super) enum Value {
     Absent,
     Object,
     Json(String),
+    /// The number of a counter. Each change that it has not seen counts, even an undone one.
+    Counter {
+        quarters: i32,
+    },
 }
 
 /// An effect of a write.
@@ -82,7 +86,10 @@ impl Fact<'_> {
 
 /// The content that stands, in the order of the stamps.
 #[derive(Default)]
-pub(super) struct Fields<'a>(Vec<Fact<'a>>);
+pub(super) struct Fields<'a> {
+    standing: Vec<Fact<'a>>,
+    all: Vec<Fact<'a>>,
+}
 
 impl<'a> Fields<'a> {
     pub(super) fn after(writes: impl Iterator<Item = &'a Write>) -> Self {
@@ -91,12 +98,13 @@ impl<'a> Fields<'a> {
         let is_repeated =
             |fact: &Fact<'a>| facts.iter().any(|other| other.repeats(fact) && !is_undone(other));
         let content = facts.iter().filter(|fact| fact.effect.is_content());
-        Self(content.filter(|fact| !is_undone(fact) || is_repeated(fact)).copied().collect())
+        let standing = content.filter(|fact| !is_undone(fact) || is_repeated(fact)).copied().collect();
+        Self { standing, all: facts }
     }
 
     pub(super) fn document(&self, key: Key) -> Document {
         let mut siblings: BTreeMap<String, Vec<Json>> = BTreeMap::new();
-        for fact in self.0.iter().rev() {
+        for fact in self.standing.iter().rev() {
             if let Effect::AddSibling(value) = fact.effect {
                 siblings.entry(fact.path.to_owned()).or_default().push(Json::parse(value).unwrap());
             }
@@ -106,7 +114,7 @@ impl<'a> Fields<'a> {
     }
 
     fn members(&self, parent: Path) -> Vec<String> {
-        let children = children(parent, self.0.iter().map(|fact| fact.path));
+        let children = children(parent, self.standing.iter().map(|fact| fact.path));
         children.into_iter().map(|child| member(child, &self.value(child))).collect()
     }
 
@@ -117,18 +125,18 @@ impl<'a> Fields<'a> {
         }
         match self.at(path).last().map(|fact| fact.effect) {
             Some(Effect::Overwrite(Value::Json(value)) | Effect::AddSibling(value)) => value.clone(),
-            Some(Effect::Count { .. }) => number(self.count(path)),
+            Some(Effect::Count { .. } | Effect::Overwrite(Value::Counter { .. })) => number(self.count(path)),
             Some(Effect::MakeSet | Effect::AddElement(_)) => array(&self.elements(path)),
             other => unreachable!("{other:?} is not the content of a field"),
         }
     }
 
     fn at(&self, path: Path) -> impl Iterator<Item = &Fact<'a>> {
-        self.0.iter().filter(move |fact| fact.path == path)
+        self.standing.iter().filter(move |fact| fact.path == path)
     }
 
     fn within(&self, path: Path) -> impl Iterator<Item = &Fact<'a>> {
-        self.0.iter().filter(move |fact| is_within(fact.path, path))
+        self.standing.iter().filter(move |fact| is_within(fact.path, path))
     }
 
     fn is_object(&self, path: Path) -> bool {
@@ -138,7 +146,13 @@ impl<'a> Fields<'a> {
     fn count(&self, path: Path) -> i32 {
         let change =
             |fact: &Fact<'_>| if let Effect::Count { quarters, .. } = fact.effect { *quarters } else { 0 };
-        self.at(path).map(change).sum()
+        let from_number = |number: &Fact<'_>| {
+            let &Effect::Overwrite(Value::Counter { quarters }) = number.effect else { return None };
+            let unseen =
+                self.all.iter().filter(|fact| fact.path == path && !number.past.contains(&fact.write));
+            Some(quarters + unseen.map(change).sum::<i32>())
+        };
+        self.at(path).find_map(from_number).unwrap_or_else(|| self.at(path).map(change).sum())
     }
 
     fn elements(&self, path: Path) -> Elements {
@@ -150,18 +164,23 @@ impl<'a> Fields<'a> {
 }
 
 /// The effects of a put: it empties the document, and then patches it.
-pub(super) fn put(edits: &Edits) -> Vec<(Path, Effect)> {
+pub(super) fn put(edits: &Edits, deletes: Deletes) -> Vec<(Path, Effect)> {
     let mut effects = vec![("", Effect::Overwrite(Value::Object))];
-    effects.extend(Fields::default().patch(edits, |_| false));
+    effects.extend(Fields::default().patch(edits, deletes, |_| false));
     effects
 }
 
 impl Fields<'_> {
     /// The effects of a patch by a replica that shows these fields.
-    pub(super) fn patch(&self, edits: &Edits, is_own: impl Fn(WriteId) -> bool) -> Vec<(Path, Effect)> {
+    pub(super) fn patch(
+        &self,
+        edits: &Edits,
+        deletes: Deletes,
+        is_own: impl Fn(WriteId) -> bool,
+    ) -> Vec<(Path, Effect)> {
         let mut effects = Vec::new();
         for (&path, edit) in edits {
-            effects.extend(self.edit(path, edit, &is_own).into_iter().map(|effect| (path, effect)));
+            effects.extend(self.edit(path, edit, deletes, &is_own).into_iter().map(|effect| (path, effect)));
         }
         // RFC 7396: whatever a patch writes as an object is an object afterwards. Inner ones come first.
         let ensured =
@@ -179,14 +198,22 @@ impl Fields<'_> {
     fn stays_object(&self, path: Path, edits: &Edits, effects: &[(Path, Effect)]) -> bool {
         let is_removed =
             |inner| edits.iter().any(|(outer, edit)| matches!(edit, Edit::Remove) && is_within(inner, outer));
-        let kept = Fields(self.0.iter().filter(|fact| !is_removed(fact.path)).copied().collect());
+        let standing = self.standing.iter().filter(|fact| !is_removed(fact.path)).copied().collect();
+        let kept = Fields { standing, all: Vec::new() };
         kept.is_object(path)
             || effects.iter().any(|(inner, effect)| is_within(inner, path) && effect.is_content())
     }
 
-    fn edit(&self, path: Path, edit: &Edit, is_own: impl Fn(WriteId) -> bool) -> Vec<Effect> {
+    fn edit(
+        &self,
+        path: Path,
+        edit: &Edit,
+        deletes: Deletes,
+        is_own: impl Fn(WriteId) -> bool,
+    ) -> Vec<Effect> {
         let count = |quarters| {
-            let repeats = self.at(path).map(|fact| fact.write).filter(|write| is_own(*write)).collect();
+            let counts = self.at(path).filter(|fact| matches!(fact.effect, Effect::Count { .. }));
+            let repeats = counts.map(|fact| fact.write).filter(|write| is_own(*write)).collect();
             vec![Effect::Count { quarters, repeats }]
         };
         let change_set = |add: Elements, remove: Elements| {
@@ -204,7 +231,10 @@ impl Fields<'_> {
             Edit::Assign(value) => vec![Effect::Overwrite(Value::Json(value.clone()))],
             Edit::EnsureObject => Vec::new(),
             Edit::AddToCounter { quarters } => count(*quarters),
-            Edit::SetCounter { quarters } => count(quarters - self.count(path)),
+            &Edit::SetCounter { quarters } => match deletes {
+                Deletes::Win => vec![Effect::Overwrite(Value::Counter { quarters })],
+                Deletes::YieldToUpdates => count(quarters - self.count(path)),
+            },
             Edit::ChangeSet { add, remove } => change_set(add - remove, remove.clone()),
             Edit::ReplaceSet(elements) => {
                 let shown = self.elements(path);

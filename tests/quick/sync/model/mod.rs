@@ -122,9 +122,11 @@ impl History {
             other.replica == write.replica && (other.life == write.life || has_earlier_lives)
         };
         let (kind, effects) = match operation {
-            Operation::Put(edits) if self.exists(&past) => (Kind::Replacement, fields::put(edits)),
-            Operation::Put(edits) => (Kind::Creation, fields::put(edits)),
-            Operation::Patch(edits) => (Kind::Patch, self.fields(&past).patch(edits, is_own)),
+            Operation::Put(edits) if self.exists(&past) => {
+                (Kind::Replacement, fields::put(edits, self.deletes))
+            }
+            Operation::Put(edits) => (Kind::Creation, fields::put(edits, self.deletes)),
+            Operation::Patch(edits) => (Kind::Patch, self.fields(&past).patch(edits, self.deletes, is_own)),
             Operation::Delete => (Kind::Deletion, Vec::new()),
         };
         let begins_life = self.deletes == Deletes::Win && matches!(kind, Kind::Creation | Kind::Deletion);

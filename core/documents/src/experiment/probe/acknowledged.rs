@@ -27,7 +27,7 @@ pub(super) enum Content<'a> {
 }
 
 impl<'a> Acknowledged<'a> {
-    /// All writes that `reply` acknowledges. `command` must not be wrapped in [`Command::WriteCopies`].
+    /// All writes that `reply` acknowledges. Neither of the two may be wrapped in another.
     pub(super) fn all(command: &'a Command, reply: &Reply) -> Vec<Self> {
         match (command, reply) {
             (

@@ -122,7 +122,7 @@ impl Guarantees {
         let client = Client { workload: request.workload, number: request.client };
         self.note_client(client);
         let command = command.without_copies();
-        let reply = reply.filter(|_| request.outcome == RequestOutcome::Succeeded);
+        let reply = reply.map(Reply::of_coordinator).filter(|_| request.outcome == RequestOutcome::Succeeded);
         let Some(reply) = reply.filter(|reply| is_of_one_document(command, reply)) else {
             // Its client has given up. The reply, if there was one, is among the latest.
             if let Some(place) = self.answers.iter().rposition(|answer| answer.id == request.id) {

@@ -131,9 +131,15 @@ impl History {
             let is_rival = beginning.is_some_and(|(_, step)| !step.seen.covers(receipt.epoch));
             return Some(if is_rival { Defeat::Discarded } else { Defeat::Superseded });
         }
-        let mut winners = receipt.paths.iter().map(|path| state.written_last(path));
+        let still_counts = |path| {
+            let has_write = |total: &Stamp| total.writer == receipt.stamp.writer && *total >= receipt.stamp;
+            state.counted_totals().iter().any(|(counter, total)| counter == path && has_write(total))
+        };
         let has_lost = merged.latest() > receipt.stamp
-            && winners.any(|winner| winner > receipt.stamp && is_concurrent(winner));
+            && receipt.paths.iter().any(|path| {
+                let winner = state.written_last(path);
+                winner > receipt.stamp && is_concurrent(winner) && !still_counts(path)
+            });
         has_lost.then_some(Defeat::Superseded)
     }
 

@@ -307,8 +307,8 @@ impl ReplicaProbe {
         if let Some(reads) = &mut self.reads {
             reads.on_command(node, id, command, view);
         }
-        if let (Command::WriteCopies { .. }, Command::GetDocument { collection, id: document }) =
-            (command, command.without_copies())
+        if command.has_copies()
+            && let Command::GetDocument { collection, id: document } = command.without_copies()
         {
             self.shown.on_quorum_read(node, id, collection, *document);
         }
@@ -335,7 +335,7 @@ impl ReplicaProbe {
         findings: &mut Findings,
     ) {
         let Some(asked) = self.pending.remove(&(node, id)) else { return };
-        let command = asked.without_copies();
+        let (command, reply) = (asked.without_copies(), reply.of_coordinator());
         match (command, reply) {
             (Command::GetDocument { collection, .. }, Reply::Document(found)) => {
                 findings.add("reads", 1.0);
@@ -403,7 +403,7 @@ impl ReplicaProbe {
                 continue;
             }
             // A reply that waits for other replicas may leave after those to later commands.
-            let is_in_order = !matches!(asked, Command::WriteCopies { .. });
+            let is_in_order = !asked.has_copies();
             self.shown.on_written(node, &write, is_in_order, view.now(), findings);
             self.on_written(receipt, findings);
         }

@@ -66,10 +66,8 @@ impl Reads {
             states: vec![state.cloned()],
         };
         let open = &mut self.open[node.0 as usize];
-        match command {
-            Command::WriteCopies { .. } => open.of_quorum.insert(number, read),
-            _ => open.of_one_copy.insert(number, read),
-        };
+        let reads = if command.has_copies() { &mut open.of_quorum } else { &mut open.of_one_copy };
+        reads.insert(number, read);
     }
 
     /// A step has changed the store of a node.

@@ -167,7 +167,7 @@ impl Spreading {
             id,
             document,
             began: now,
-            has_copies: matches!(asked, Command::WriteCopies { .. }),
+            has_copies: asked.has_copies(),
             may_remove_fields: matches!(command, Command::UpdateDocument { patch, .. } if patch.as_str().contains("null")),
         });
     }

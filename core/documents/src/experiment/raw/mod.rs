@@ -118,6 +118,7 @@ impl RawWriter<Replica> for ReplicaTables {
                     .insert((node, id), OpenCommand { command, began: now.at, states: OrderedMap::new() });
             }
             Observation::Reply { node, id, reply } => {
+                let reply = reply.of_coordinator();
                 if let Some(open) = self.commands.remove(&(node, id)) {
                     write_reads(now, node, id, &open, reply, rows);
                     write_refusal(now, node, reply, rows);
@@ -163,7 +164,7 @@ impl RawWriter<Replica> for ReplicaTables {
                 self.write_changes(now, node, replica, rows);
             }
             RunEvent::RequestEnded { request, command, reply: Some(reply) } => {
-                write_answer(now, request, command.without_copies(), reply, rows);
+                write_answer(now, request, command.without_copies(), reply.of_coordinator(), rows);
             }
             RunEvent::Paused { node } => now.event(Some(node), "paused", rows),
             RunEvent::Resumed { node } => now.event(Some(node), "resumed", rows),

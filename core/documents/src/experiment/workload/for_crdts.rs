@@ -4,6 +4,7 @@ use seedbed_contract::Dice;
 use seedbed_contract::popularity::Popularity;
 use seedbed_contract::settings::{Node, Probability, Problem, Problems, Setting, Shape, Value};
 
+use super::copies::WriteCopies;
 use super::field::{Field, FieldChange};
 use super::{draw_ask, draw_document};
 use crate::replica::{Ask, Load};
@@ -46,7 +47,7 @@ impl Setting for FieldWorkload {
             ("puts", load.puts != Probability::NEVER, "write `puts = 0.0`"),
             ("deletes", load.deletes != Probability::NEVER, "remove the key"),
             ("script", !load.script.is_empty(), "remove the key"),
-            ("write_copies", load.write_copies > 1, "remove the key"),
+            ("write_copies", load.write_copies != WriteCopies::Named(1), "remove the key"),
             ("read_copies", load.read_copies > 1, "remove the key"),
         ];
         if let Some((key, _, help)) = unsupported.into_iter().find(|(_, is_used, _)| *is_used) {

@@ -1,5 +1,6 @@
 //! The commands of clients.
 
+pub(crate) mod copies;
 pub(crate) mod field;
 pub(crate) mod for_crdts;
 pub(crate) mod forge;
@@ -11,6 +12,7 @@ use seedbed_contract::popularity::Popularity;
 use seedbed_contract::settings::{Node, Probability, Problem, Problems, Setting, Shape, Span, Value};
 use seedbed_contract::{CommandGenerator, Dice, Json, Subject, Turn, WorkloadSetup};
 
+use self::copies::WriteCopies;
 use crate::reconcile::Method;
 use crate::replica::{Ask, Command, Load, Replica};
 use crate::store::Query;
@@ -83,7 +85,8 @@ impl CommandGenerator<Replica> for Workload {
 impl Load {
     fn check_copies(&self, setup: &WorkloadSetup<'_, Replica>) -> Result<(), KeyProblem> {
         let nodes = setup.config.nodes;
-        for (key, copies) in [("write_copies", self.write_copies), ("read_copies", self.read_copies)] {
+        let written = if let WriteCopies::Named(copies) = self.write_copies { copies } else { 1 };
+        for (key, copies) in [("write_copies", written), ("read_copies", self.read_copies)] {
             if copies > nodes {
                 let message = format!("`{key}` is {copies}, but `cluster.nodes` is only {nodes}");
                 return Err(problem(
@@ -167,8 +170,11 @@ pub(crate) fn command(
         Ask::Get => Command::GetDocument { collection, id },
         Ask::Page => Command::ReadCollection { collection, query: Query { limit: PAGE, ..Query::default() } },
     };
-    let copies = if command.is_read() { load.read_copies } else { load.write_copies };
-    Some(if copies == 1 { command } else { Command::WriteCopies { command: Box::new(command), copies } })
+    Some(match if command.is_read() { WriteCopies::Named(load.read_copies) } else { load.write_copies } {
+        WriteCopies::Named(1) => command,
+        WriteCopies::Named(copies) => Command::WriteCopies { command: Box::new(command), copies },
+        WriteCopies::Majority => Command::Majority(Box::new(command)),
+    })
 }
 
 fn draw_document(load: &Load, popularity: Option<&Popularity>, dice: &mut Dice<'_>) -> u64 {

@@ -3,11 +3,15 @@
 use std::collections::VecDeque;
 
 use seedbed_contract::NodeId;
+use seedbed_contract::ordered::OrderedMap;
 use serde::Serialize;
 
-use crate::reconcile::{self, Session, SessionOutcome};
+use crate::reconcile::{self, Entry, Session, SessionOutcome};
 use crate::replica::flow::channel::Position;
 use crate::{DocumentId, DocumentState, Name, Stamp, VersionVector};
+
+/// The maximum number of replaced entries that a session remembers. The next session finds the documents of the others.
+const REPLACED_MAX: usize = 1 << 16;
 
 /// The state of the replica at the start of a session.
 pub(in crate::replica) struct SessionStart {
@@ -34,12 +38,18 @@ pub(in crate::replica) struct Exchange {
     #[serde(skip)]
     pub(in crate::replica) sent_up_to: Position,
     pub(in crate::replica) give: VecDeque<DocumentId>,
+    /// The documents that have changed while the session looks for differences, by the shorts of their earlier entries.
+    #[serde(skip)]
+    replaced: OrderedMap<u64, DocumentId>,
     /// If set, all documents after this one are still to be sent.
     pub(in crate::replica) give_all: Option<Option<DocumentId>>,
     /// Whether both sides send all their documents.
     pub(in crate::replica) is_full: bool,
     /// The batch in transfer, and whether it is the last one.
     pub(in crate::replica) batch: Option<(Vec<DocumentId>, bool)>,
+    /// The size of the documents in that batch, in bytes.
+    #[serde(skip)]
+    pub(in crate::replica) batch_bytes: usize,
     /// The number of the batch in transfer, or of the next one.
     pub(in crate::replica) number: u32,
     pub(in crate::replica) gave_all: bool,
@@ -82,9 +92,11 @@ impl Exchange {
             attempts: 1,
             sent_up_to: 0,
             give: VecDeque::new(),
+            replaced: OrderedMap::new(),
             give_all: None,
             is_full: false,
             batch: None,
+            batch_bytes: 0,
             number: 0,
             gave_all: false,
             awaited: 0,
@@ -122,6 +134,13 @@ impl Exchange {
         }
     }
 
+    /// Remembers the entry of a document that has changed. A method may yet find that the peer lacks that entry.
+    pub(in crate::replica) fn note_replaced(&mut self, entry: &Entry) {
+        if self.session.ended().is_none() && self.replaced.len() < REPLACED_MAX {
+            self.replaced.insert(entry.short(), entry.id);
+        }
+    }
+
     /// Records the results of a session message.
     pub(in crate::replica) fn note(&mut self, step: &mut reconcile::SessionStep) {
         if step.restarted {
@@ -130,6 +149,7 @@ impl Exchange {
             self.is_full = false;
         }
         self.give.extend(step.give.drain(..));
+        self.give.extend(step.give_replaced.iter().filter_map(|short| self.replaced.get(short)));
         if step.give_all {
             self.give_all = Some(None);
             self.is_full = !self.session.overwrites();

@@ -29,16 +29,16 @@ pub(in crate::replica) struct Batch {
 }
 
 /// The documents for the next batch.
-#[derive(Default)]
 struct Selection {
     ids: Vec<DocumentId>,
     bytes: usize,
+    bytes_max: usize,
 }
 
 impl Selection {
     /// Takes as many of the documents that a session still has to send as fit into a batch.
-    fn take_from(exchange: &mut Exchange, store: &Store) -> Self {
-        let mut selection = Self::default();
+    fn take_from(exchange: &mut Exchange, store: &Store, bytes_max: usize) -> Self {
+        let mut selection = Self { ids: Vec::new(), bytes: 0, bytes_max };
         let mut cursor = store.cursor(&exchange.collection);
         while let Some(&id) = exchange.give.front() {
             if !selection.try_add(id, cursor.state(id)) {
@@ -61,14 +61,14 @@ impl Selection {
     }
 
     const fn is_full(&self) -> bool {
-        self.bytes >= BATCH_BYTES || self.ids.len() >= BATCH_MAX
+        self.bytes >= self.bytes_max || self.ids.len() >= BATCH_MAX
     }
 
     /// Adds a document and returns true, if it fits.
     #[inline]
     fn try_add(&mut self, id: DocumentId, state: Option<&DocumentState>) -> bool {
         let bytes = self.bytes + state.map_or(0, |state| state.as_bytes().len());
-        let fits = !self.is_full() && (bytes <= BATCH_BYTES || self.ids.is_empty());
+        let fits = !self.is_full() && (bytes <= self.bytes_max || self.ids.is_empty());
         if fits {
             self.ids.push(id);
             self.bytes = bytes;
@@ -86,7 +86,8 @@ impl Replica {
         if exchange.batch.is_some() || exchange.gave_all || !(is_settled || has_some) {
             return;
         }
-        let Selection { ids: batch, bytes } = Selection::take_from(exchange, &self.store);
+        let bytes_max = self.batch_limits.of(exchange.peer);
+        let Selection { ids: batch, bytes, .. } = Selection::take_from(exchange, &self.store, bytes_max);
         let is_last = is_settled && exchange.give.is_empty() && exchange.give_all.is_none();
         exchange.documents += batch.len() as u64;
         exchange.bytes += bytes as u64;
@@ -99,20 +100,23 @@ impl Replica {
         let Some((batch, last)) = &mut exchange.batch else { return };
         let (mut documents, mut bytes) = (Vec::with_capacity(batch.len()), 0);
         let mut cursor = self.store.cursor(&exchange.collection);
+        // The peer may have the last batch already, and would take none after it.
+        let bytes_max = if *last { BATCH_BYTES } else { self.batch_limits.of(exchange.peer) };
         let mut fits = |id: &DocumentId| {
             let Some(state) = cursor.state(*id) else { return true };
             bytes += state.as_bytes().len();
-            let fits = bytes <= BATCH_BYTES || documents.is_empty();
+            let fits = bytes <= bytes_max || documents.is_empty();
             if fits {
                 documents.push((*id, state.clone()));
             }
             fits
         };
         if let Some(cut) = batch.iter().position(|id| !fits(id)) {
-            // Documents may have grown since the first attempt. The rest comes in the next batch.
+            // Since the first attempt, documents may have grown, or the limit shrunk. The rest comes in the next batch.
             batch.drain(cut..).rev().for_each(|id| exchange.give.push_front(id));
             *last = false;
         }
+        exchange.batch_bytes = documents.iter().map(|(_, state)| state.as_bytes().len()).sum();
         let batch = Message::Documents { session: id, number: exchange.number, documents, last: *last };
         self.send_in_session(id, batch, cx);
     }
@@ -235,6 +239,7 @@ impl Replica {
             return;
         }
         let Some((_, is_last)) = exchange.batch.take() else { return };
+        self.batch_limits.on_confirmed(from, exchange.batch_bytes);
         exchange.number += 1;
         exchange.is_taken_whole &= whole;
         exchange.gave_all = is_last;

@@ -1,5 +1,6 @@
 //! How writes spread: by pushes while they are fresh, and by sessions that find what is missing.
 
+pub(super) mod batch_limits;
 pub(super) mod coverage;
 pub(super) mod exchange;
 mod former_writers;

@@ -492,7 +492,7 @@ impl Replica {
     fn end_review(&mut self, member: NodeId, cx: &mut Context<'_, Self>) {
         self.reviews.open.remove(&member);
         self.waiting.retain(|(waiting, _)| *waiting != member);
-        self.waiting.extend(self.store.collections().map(|(name, _)| (member, name.clone())));
+        self.waiting.extend(self.synced_collections().into_iter().map(|name| (member, name)));
         self.open_next(cx);
     }
 }

@@ -37,6 +37,8 @@ pub(in crate::replica) struct OpenRequest<'a> {
     pub(in crate::replica) id: SessionId,
     pub(in crate::replica) collection: Name,
     pub(in crate::replica) epoch: Stamp,
+    /// Whether the opener knows the same states of all collections.
+    pub(in crate::replica) has_same_catalogue: bool,
     pub(in crate::replica) versions: VersionVector,
     pub(in crate::replica) body: &'a [u8],
 }
@@ -59,11 +61,22 @@ impl Replica {
         let asks = self.greeting.is_some() && !self.first_sync.is_done;
         partner.into_iter().for_each(|peer| self.tell_clock(peer, asks, cx));
         if let Some(peer) = partner.filter(|peer| !self.waiting.iter().any(|(waiting, _)| waiting == peer)) {
+            let synced = self.synced_collections();
             let channel = self.channels.entry(peer).or_default();
-            let due = self.store.collections().filter(|(name, _)| !channel.postpones_session(name, cx.now));
-            self.waiting.extend(due.map(|(name, _)| (peer, name.clone())));
+            let due = synced.into_iter().filter(|name| !channel.postpones_session(name, cx.now));
+            self.waiting.extend(due.map(|name| (peer, name)));
         }
         self.open_next(cx);
+    }
+
+    /// The collections that exist, and the deleted ones with hidden documents. Those show once their collection is created again.
+    pub(in crate::replica) fn synced_collections(&self) -> Vec<Name> {
+        let has_hidden = |name: &Name| self.adapts_sessions && self.store.count(name.as_str()).0 > 0;
+        let synced = self
+            .store
+            .collection_states()
+            .filter(|(name, state)| state.created.is_some() || has_hidden(name));
+        synced.map(|(name, _)| name.clone()).collect()
     }
 
     /// Sets the timer for the next round.
@@ -150,7 +163,7 @@ impl Replica {
             self.review(peer, cx);
         }
         if up && cx.now >= self.holds_off_until {
-            self.waiting.extend(self.store.collections().map(|(name, _)| (peer, name.clone())));
+            self.waiting.extend(self.synced_collections().into_iter().map(|name| (peer, name)));
         }
         self.open_next(cx);
     }
@@ -233,7 +246,7 @@ impl Replica {
         request: OpenRequest<'_>,
         cx: &mut Context<'_, Self>,
     ) {
-        let OpenRequest { id, collection, epoch, versions, body } = request;
+        let OpenRequest { id, collection, epoch, has_same_catalogue, versions, body } = request;
         if id.opener != from {
             return;
         }
@@ -265,8 +278,9 @@ impl Replica {
         let is_mine = running.is_some_and(|id| id.opener == self.me && self.me < from && crosses(&id));
         let is_postponed = self.channel(from).postpones_session(&collection, cx.now);
         // A replica that has missed the creation of a deleted collection must decline, so that it gets the catalogue.
-        let exists = self.store.collections().any(|(name, _)| *name == collection);
-        let index = self.indexes.get(&collection).filter(|index| exists && index.epoch == epoch);
+        let is_synced = self.adapts_sessions && has_same_catalogue
+            || self.store.collections().any(|(name, _)| *name == collection);
+        let index = self.indexes.get(&collection).filter(|index| is_synced && index.epoch == epoch);
         let has_room = self.has_room(|opener| opener != self.me) && self.has_room_with(from) && !is_postponed;
         let is_crowded = running.is_none() && !has_room;
         let (Some(index), false, false) = (index, is_mine, is_crowded) else {
@@ -391,6 +405,9 @@ impl Replica {
             return;
         }
         exchange.attempts += 1;
+        if self.adapts_sessions && exchange.batch.is_some() {
+            self.batch_limits.on_repeated(exchange.peer, exchange.batch_bytes);
+        }
         let body = exchange.session.last().to_vec();
         let step = |body| Message::Step { session: id, versions: VersionVector::default(), body };
         match exchange.session.ended() {
@@ -441,6 +458,9 @@ impl Replica {
     ) -> Option<Exchange> {
         cx.cancel(Timer::Answer(id));
         let exchange = self.exchanges.remove(&id)?;
+        if self.adapts_sessions && exchange.batch.as_ref().is_some_and(|(documents, _)| documents.len() > 1) {
+            self.batch_limits.on_lost(exchange.peer);
+        }
         if id.opener != self.me && (exchange.number > 0 || exchange.batch.is_some()) {
             self.ended_sessions.truncate(ENDED_SESSIONS_MAX - 1);
             self.ended_sessions.push_front(id);

@@ -18,6 +18,9 @@ pub(in crate::replica) const LONG: u64 = 32 << 10;
 /// The time for an answer, beyond what the bytes take at the minimum rate.
 pub(in crate::replica) const PATIENCE: Duration = Duration::from_secs(5);
 
+/// A slower answer tells of a member that was paused, and not of its distance.
+const ROUND_TRIP_MAX: Duration = Duration::from_secs(4);
+
 /// The window is this size plus what the link has delivered in a [`PERIOD`]. So it suits the link, and its queue stays short.
 const WINDOW_MIN: u64 = 2 * LONG;
 /// This is half of what the link of a real node queues by default.
@@ -48,6 +51,8 @@ pub(in crate::replica) struct Channel {
     /// The bytes up to here have left the link.
     passed: Position,
     is_down: bool,
+    /// Whether the member has sent nothing since a command gave up on it.
+    pub(in crate::replica) is_silent: bool,
     /// `None` until it is needed. A replica of a large cluster has many channels, and most carry only a few short messages.
     backlog: Option<Box<Backlog>>,
     /// The end of the last message with fresh writes.
@@ -73,6 +78,8 @@ pub(in crate::replica) struct Backlog {
     waits_since: Time,
     next_probe: Time,
     delivered: Throughput,
+    /// The shortest time that the answer to a mark has taken.
+    round_trip: Option<Duration>,
     /// The sum of [`Mark::copy_bytes`].
     copy_bytes: u64,
     /// When the member announced a long message, if nothing has come since.
@@ -88,6 +95,7 @@ static NO_BACKLOG: Backlog = Backlog {
     waits_since: Time::ZERO,
     next_probe: Time::ZERO,
     delivered: Throughput { began: Time::ZERO, current: 0, previous: 0 },
+    round_trip: None,
     copy_bytes: 0,
     announced: None,
     queue: OrderedSet::new(),
@@ -98,6 +106,7 @@ static NO_BACKLOG: Backlog = Backlog {
 struct Mark {
     number: MarkNumber,
     position: Position,
+    sent_at: Time,
     /// The size of the message if it carries copies of a write; 0 for a probe.
     copy_bytes: u64,
 }
@@ -134,7 +143,7 @@ impl Channel {
             backlog.marks.pop_back();
         }
         backlog.copy_bytes += copy_bytes;
-        backlog.marks.push_back(Mark { number, position: self.sent, copy_bytes });
+        backlog.marks.push_back(Mark { number, position: self.sent, sent_at: now, copy_bytes });
     }
 
     pub(in crate::replica) fn has_mark(&self, number: MarkNumber) -> bool {
@@ -145,7 +154,8 @@ impl Channel {
     pub(in crate::replica) fn on_answer(&mut self, number: MarkNumber, now: Time) {
         let backlog = self.backlog.get_or_insert_with(Backlog::empty);
         let Some(index) = backlog.marks.iter().position(|mark| mark.number == number) else { return };
-        let position = backlog.marks[index].position;
+        let Mark { position, sent_at, .. } = backlog.marks[index];
+        backlog.round_trip = Some(now.since(sent_at).min(backlog.round_trip.unwrap_or(ROUND_TRIP_MAX)));
         backlog.copy_bytes -= backlog.marks.drain(..=index).map(|mark| mark.copy_bytes).sum::<u64>();
         debug_assert!(self.passed <= position && position <= self.sent, "marks are in order");
         backlog.delivered.add(position - self.passed, now);
@@ -169,7 +179,17 @@ impl Channel {
         if is_announcement || self.backlog.is_some() {
             self.backlog_mut().announced = is_announcement.then_some(now);
         }
-        self.is_down = false;
+        (self.is_down, self.is_silent) = (false, false);
+    }
+
+    /// Whether the member is known not to answer.
+    pub(in crate::replica) const fn is_absent(&self) -> bool {
+        self.is_down || self.is_silent
+    }
+
+    /// The shortest round trip of this connection. Zero until one is measured.
+    pub(in crate::replica) fn round_trip(&self) -> Duration {
+        self.backlog().round_trip.unwrap_or(Duration::ZERO)
     }
 
     /// Whether enough bytes follow the last mark to need a new one.
@@ -211,8 +231,13 @@ impl Channel {
 
     /// Whether the member answers as soon as the minimum rate allows.
     pub(in crate::replica) fn is_moving(&self, now: Time) -> bool {
+        self.is_moving_within(PATIENCE, now)
+    }
+
+    /// The same with another time for an answer.
+    pub(in crate::replica) fn is_moving_within(&self, patience: Duration, now: Time) -> bool {
         let is_in_time = self.backlog().marks.front().is_none_or(|oldest| {
-            now < self.backlog().waits_since + PATIENCE + time_at_min_rate(oldest.position - self.passed)
+            now < self.backlog().waits_since + patience + time_at_min_rate(oldest.position - self.passed)
         });
         !self.is_down && (is_in_time || self.awaits_long_message(now))
     }

@@ -2,7 +2,7 @@
 //!
 //! The replica sends the write to all members, in parts, as their windows allow. They confirm each part when they have synced
 //! it. A part is retransmitted only when it has left the link without a confirmation. If too few members make progress, the
-//! client learns how many replicas have the write. The write stays in any case.
+//! client learns that. The write stays in any case.
 //!
 //! A write of a majority must also take effect on top of all such writes before it: see [`repair`](super::repair).
 
@@ -11,12 +11,13 @@ use serde::Serialize;
 
 use super::deletions::{CopiedTombstones, Target};
 use super::delivery::{Deliveries, Delivery, Stage, TICK};
+use super::majority::Quorum;
 use super::repair::{Attempt, document_of};
 use crate::Refusal;
 use crate::reconcile::Method;
 use crate::replica::Replica;
 use crate::replica::anti_entropy::handover::{BATCH_BYTES, BATCH_MAX};
-use crate::replica::flow::channel::{MarkNumber, PATIENCE};
+use crate::replica::flow::channel::MarkNumber;
 use crate::replica::messages::{Command, Message, Reply, Timer, WriteId};
 use crate::store::Change;
 
@@ -31,8 +32,7 @@ const QUEUED_MAX: Duration = Duration::from_secs(10);
 #[derive(Clone, Debug, Serialize)]
 pub(in crate::replica) struct PendingWrite {
     reply: Reply,
-    /// The number of replicas that must have the write, this one included.
-    copies: u32,
+    quorum: Quorum,
     /// The parts that have too few copies.
     parts: Vec<MarkNumber>,
     /// What is known once all parts have their copies.
@@ -68,20 +68,19 @@ impl Replica {
         cx: &mut Context<'_, Self>,
     ) {
         let replicas = self.others.len() as u32 + 1;
+        let quorum = Quorum { copies, is_named: true };
         let refusal = match &command {
             _ if copies > replicas => Some(Refusal::TooManyCopies { copies, replicas }),
-            Command::WriteCopies { .. } => Some(Refusal::Busy),
+            nested if nested.has_copies() => Some(Refusal::Busy),
             _ if copies <= 1 => return self.command(id, command, cx),
-            read if read.is_read() => return self.read_copies(id, command, copies, cx),
-            // Each of these may hold all tombstones of its collection.
-            Command::DeleteMatching { .. } if self.held_changes() > HELD_CHANGES_MAX => Some(Refusal::Busy),
-            _ if self.is_overloaded(copies, cx.now) => Some(Refusal::Busy),
+            read if read.is_read() => return self.read_copies(id, command, quorum, cx),
+            write if self.is_overloaded(write, copies, cx.now) => Some(Refusal::Busy),
             _ => None,
         };
         if let Some(refusal) = refusal {
             return cx.reply_now(id, Reply::Refused(refusal));
         }
-        self.carry_out(id, command, copies, false, cx);
+        self.carry_out(id, command, quorum, false, cx);
     }
 
     /// Executes a write, and sends it to the members. `has_fetched` says that a majority was just asked for its document.
@@ -89,10 +88,11 @@ impl Replica {
         &mut self,
         id: CommandId,
         command: Command,
-        copies: u32,
+        quorum: Quorum,
         has_fetched: bool,
         cx: &mut Context<'_, Self>,
     ) {
+        let copies = quorum.copies;
         let is_majority = 2 * copies as usize > self.others.len() + 1;
         let is_repaired = is_majority && self.is_mended && self.config.parameters.method != Method::Overwrite;
         let mut attempt = is_repaired.then(|| Box::new(Attempt::of(&command, &self.store)));
@@ -112,7 +112,7 @@ impl Replica {
                 | Refusal::CollectionExists,
             ) if !has_fetched && let Some(attempt) = attempt.take() => {
                 let document = document_of(&attempt.command);
-                return self.fetch_for(id, document, Some(attempt.command), copies, cx);
+                return self.fetch_for(id, document, Some(attempt.command), quorum, cx);
             }
             // These tell a client that nothing is left to delete.
             Err(gone @ (Refusal::NoSuchDocument | Refusal::NoSuchCollection | Refusal::HasChanged))
@@ -133,7 +133,7 @@ impl Replica {
         };
         let mut attempt = attempt.filter(|_| !matches!(reply, Reply::Refused(_)));
         attempt.iter_mut().for_each(|attempt| attempt.written.clone_from(&changes));
-        self.replicate(id, PendingWrite { reply, copies, parts: Vec::new(), proves, attempt }, changes, cx);
+        self.replicate(id, PendingWrite { reply, quorum, parts: Vec::new(), proves, attempt }, changes, cx);
     }
 
     fn replicate(
@@ -152,7 +152,11 @@ impl Replica {
     }
 
     /// Whether a new write would have to wait for too long.
-    fn is_overloaded(&self, copies: u32, now: Time) -> bool {
+    pub(super) fn is_overloaded(&self, write: &Command, copies: u32, now: Time) -> bool {
+        // Each of these may hold all tombstones of its collection.
+        if matches!(write, Command::DeleteMatching { .. }) && self.held_changes() > HELD_CHANGES_MAX {
+            return true;
+        }
         let is_crowded = |member: &NodeId| {
             let Some(channel) = self.channels.get(member) else { return false };
             let oldest = channel.backlog().queue.first().and_then(|number| self.parts.get(number));
@@ -210,11 +214,13 @@ impl Replica {
     /// Retransmits what is lost, or answers with what is known.
     pub(in crate::replica) fn check_write(&mut self, id: CommandId, cx: &mut Context<'_, Self>) {
         let Some(write) = self.pending.get(&id) else { return };
-        let copies = write.copies;
-        if !write.parts.clone().into_iter().all(|number| self.check_part(number, copies, cx.now)) {
+        let quorum = write.quorum;
+        let failed = write.parts.clone().into_iter().find(|number| !self.check_part(*number, quorum, cx.now));
+        if let Some(failed) = failed {
             let Some(write) = self.pending.remove(&id) else { return };
+            self.note_silent(&self.parts.get(&failed).expect("the part is open").deliveries.clone());
             let have = self.abandon(&write);
-            return cx.reply(id, Reply::FewerCopies { have, copies });
+            return cx.reply(id, quorum.reply_without(write.reply, have));
         }
         for member in self.others.to_vec() {
             self.send_parts(member, cx);
@@ -224,18 +230,18 @@ impl Replica {
     }
 
     /// Queues a part again for the members that have lost it. Returns whether it may still get its copies.
-    fn check_part(&mut self, number: MarkNumber, copies: u32, now: Time) -> bool {
+    fn check_part(&mut self, number: MarkNumber, quorum: Quorum, now: Time) -> bool {
+        let may_reach = self.may_reach(quorum);
         let part = self.parts.get_mut(&number).expect("a pending write lists only open parts");
         let mut possible = 1;
         for (member, delivery) in part.deliveries.by_member.iter_mut() {
             let channel = self.channels.get_mut(member).expect("a delivery has a channel");
-            if delivery.check(channel, now) {
+            if delivery.check(channel, quorum, now) {
                 channel.backlog_mut().queue.insert(number);
             }
-            possible += u32::from(delivery.may_succeed(channel, now));
+            possible += u32::from(delivery.may_succeed(channel, quorum.patience(channel), now));
         }
-        // A member that was silent before the write may be back in a moment.
-        possible >= copies || now.since(part.created) < PATIENCE
+        possible >= quorum.copies || may_reach && now.since(part.created) < quorum.grace()
     }
 
     /// Takes a write of a member, and confirms it when it is on disk.
@@ -290,7 +296,7 @@ impl Replica {
         // A late confirmation saves the retransmission.
         self.channel(from).backlog_mut().queue.remove(&number);
         let write = self.pending.get_mut(&id).expect("an open part belongs to a pending write");
-        if copies < write.copies {
+        if copies < write.quorum.copies {
             return;
         }
         write.parts.retain(|other| *other != number);
@@ -300,7 +306,7 @@ impl Replica {
             write.proves.take().into_iter().for_each(|copied| self.note_copied(copied));
             if let Some(attempt) = write.attempt.take().filter(|attempt| !attempt.unseen.is_empty()) {
                 match self.repair(&attempt, &mut write.reply, cx) {
-                    None => write.reply = Reply::FewerCopies { have: 1, copies },
+                    None => write.reply = write.quorum.reply_without(write.reply, 1),
                     Some(changes) if changes.is_empty() => {}
                     Some(changes) => return self.replicate(id, write, changes, cx),
                 }
@@ -341,12 +347,12 @@ impl Replica {
         self.copied_tombstones.clear();
     }
 
-    /// Answers the writes that wait, because the disk of this replica is full. They stay, and may be on it already.
+    /// Answers the writes that wait, because the disk of this replica is full. They stay, but may be on no disk, so all of them fail.
     pub(in crate::replica) fn give_up_pending(&mut self, cx: &mut Context<'_, Self>) {
         for (id, write) in std::mem::take(&mut self.pending) {
             cx.cancel(Timer::Copies(id));
             let have = self.abandon(&write) - 1;
-            cx.reply_now(id, Reply::FewerCopies { have, copies: write.copies });
+            cx.reply_now(id, Reply::FewerCopies { have, copies: write.quorum.copies });
         }
     }
 }

@@ -4,7 +4,8 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Duration, NodeId, Time};
 use serde::Serialize;
 
-use crate::replica::flow::channel::{Channel, PATIENCE, Position};
+use super::majority::Quorum;
+use crate::replica::flow::channel::{Channel, Position};
 
 /// How often a replica looks at a command that waits for other replicas. It is also the minimum time before a retransmission.
 pub(in crate::replica) const TICK: Duration = Duration::from_millis(250);
@@ -43,12 +44,12 @@ impl Delivery {
     }
 
     /// Notices a request that has left the link without an answer. Returns whether it must be sent again now.
-    pub(in crate::replica) fn check(&mut self, channel: &Channel, now: Time) -> bool {
+    pub(in crate::replica) fn check(&mut self, channel: &Channel, quorum: Quorum, now: Time) -> bool {
         let Stage::Sent { end, retransmit_at } = self.stage else { return false };
         if !channel.has_passed(end) {
             return false;
         }
-        if now >= *self.deadline.get_or_insert(now + PATIENCE) {
+        if now >= *self.deadline.get_or_insert(now + quorum.repetition_time()) {
             self.stage = Stage::Refused;
         } else if now >= retransmit_at {
             self.stage = Stage::Queued;
@@ -57,11 +58,11 @@ impl Delivery {
     }
 
     /// Whether the member has answered, or still may.
-    pub(in crate::replica) fn may_succeed(&self, channel: &Channel, now: Time) -> bool {
+    pub(in crate::replica) fn may_succeed(&self, channel: &Channel, patience: Duration, now: Time) -> bool {
         match self.stage {
             Stage::Confirmed => true,
             Stage::Refused => false,
-            Stage::Queued | Stage::Sent { .. } => channel.is_moving(now),
+            Stage::Queued | Stage::Sent { .. } => channel.is_moving_within(patience, now),
         }
     }
 }

@@ -3,5 +3,7 @@
 pub(super) mod copies;
 pub(super) mod deletions;
 pub(super) mod delivery;
+mod majority;
+mod matching;
 pub(super) mod quorum_reads;
 mod repair;

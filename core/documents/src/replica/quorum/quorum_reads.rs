@@ -9,10 +9,12 @@ use serde::Serialize;
 
 use super::copies::WAITING_MAX;
 use super::delivery::{Deliveries, Delivery, Stage, TICK};
+use super::majority::Quorum;
+use super::matching::Matches;
 use crate::reconcile::Method;
-use crate::replica::Replica;
-use crate::replica::flow::channel::{LONG, PATIENCE};
+use crate::replica::flow::channel::LONG;
 use crate::replica::messages::{Command, Message, QuorumRequest, Reply, SessionId, Timer};
+use crate::replica::{MAJORITIES_SINCE, Replica};
 use crate::store::Change;
 use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
 
@@ -22,13 +24,15 @@ pub(in crate::replica) struct PendingRead {
     command: CommandId,
     collection: Name,
     document: DocumentId,
-    /// The number of replicas that must answer, this one included.
-    copies: u32,
+    quorum: Quorum,
     began: Time,
     pub(super) deliveries: Deliveries,
-    /// The write that is tried again in the place of the read.
+    /// The write that is carried out in the place of the read.
     #[serde(skip)]
     write: Option<Box<Command>>,
+    /// Set if the write deletes by content. These documents are then asked for.
+    #[serde(skip)]
+    matches: Option<Matches>,
 }
 
 impl PendingRead {
@@ -36,18 +40,24 @@ impl PendingRead {
     fn answers(&self) -> u32 {
         self.deliveries.copies()
     }
+
+    /// What the client has asked for.
+    fn into_command(self) -> Command {
+        self.write
+            .map_or(Command::GetDocument { collection: self.collection, id: self.document }, |write| *write)
+    }
 }
 
 impl Replica {
-    /// Begins a read that needs the answers of `copies` replicas.
+    /// Begins a read that needs the answers of a named number of replicas.
     pub(in crate::replica) fn read_copies(
         &mut self,
         id: CommandId,
         command: Command,
-        copies: u32,
+        quorum: Quorum,
         cx: &mut Context<'_, Self>,
     ) {
-        debug_assert!(copies > 1, "one replica needs no quorum");
+        debug_assert!(quorum.copies > 1, "one replica needs no quorum");
         // This is the only refusal that carries its own reason.
         let unsupported = |reason: &str| Reply::Refused(Refusal::BadJson(reason.into()));
         let Command::GetDocument { collection, id: document } = command else {
@@ -57,55 +67,68 @@ impl Replica {
             let reason = "replicas with `method = \"overwrite\"` do not merge, so they have no quorum reads";
             return cx.reply_now(id, unsupported(reason));
         }
-        self.fetch_for(id, (collection, document), None, copies, cx);
+        self.fetch_for(id, (collection, document), None, quorum, cx);
     }
 
-    /// Asks the members for a document. Then it reads that, or tries a refused write again.
+    /// Asks the members for a document. Then it reads that, or carries out the write.
     pub(super) fn fetch_for(
         &mut self,
         id: CommandId,
         (collection, document): (Name, DocumentId),
         write: Option<Command>,
-        copies: u32,
+        quorum: Quorum,
         cx: &mut Context<'_, Self>,
     ) {
-        if self.reads.len() >= WAITING_MAX {
-            return cx.reply_now(id, Reply::Refused(Refusal::Busy));
+        let finds_matches = !quorum.is_named && cx.version >= MAJORITIES_SINCE;
+        let matches = write.as_ref().filter(|_| finds_matches).and_then(|write| self.matches_of(write));
+        let (began, deliveries) = (cx.now, Deliveries::to(self.others.as_slice()));
+        let write = write.map(Box::new);
+        self.begin_read(
+            PendingRead { command: id, collection, document, quorum, began, deliveries, write, matches },
+            cx,
+        );
+    }
+
+    fn begin_read(&mut self, pending: PendingRead, cx: &mut Context<'_, Self>) {
+        if self.reads.len() >= WAITING_MAX || pending.matches.as_ref().is_some_and(Matches::are_too_many) {
+            return match pending.quorum.is_named {
+                true => cx.reply_now(pending.command, Reply::Refused(Refusal::Busy)),
+                false => self.carry_out_alone(pending.command, pending.into_command(), cx),
+            };
         }
         // No other life has this number, so each answer to it was sent after the read began.
         let read = SessionId { opener: self.me, number: self.next_mark() };
-        let members = self.others.to_vec();
-        let deliveries = Deliveries::to(&members);
-        self.reads.insert(
-            read,
-            PendingRead {
-                command: id,
-                collection,
-                document,
-                copies,
-                began: cx.now,
-                deliveries,
-                write: write.map(Box::new),
-            },
-        );
-        self.fetch(read, &members, cx);
+        self.reads.insert(read, pending);
+        self.fetch(read, &self.others.to_vec(), cx);
         cx.set(Timer::Answer(read), TICK);
     }
 
     fn fetch(&mut self, read: SessionId, members: &[NodeId], cx: &mut Context<'_, Self>) {
-        let PendingRead { collection, document, .. } = self.reads.get(&read).expect("the read is pending");
+        let request = self.read_request(read);
+        let bytes = request.size();
+        for &member in members {
+            let end = if bytes >= LONG {
+                self.transmit(member, request.clone(), cx)
+            } else {
+                // The request promises nothing, so it need not wait for the disk.
+                cx.send_now(member, request.clone());
+                self.channel(member).note_sent(bytes)
+            };
+            self.read_delivery(read, member).expect("the read has asked this member").on_sent(end, cx.now);
+        }
+    }
+
+    fn read_request(&self, read: SessionId) -> Message {
+        let PendingRead { collection, document, matches, .. } =
+            self.reads.get(&read).expect("the read is pending");
+        if let Some(matches) = matches {
+            return Message::MatchingRead { read, request: self.matching_request(collection, matches) };
+        }
         let known = self.store.state(collection.as_str(), *document).map(DocumentState::hash);
         let epoch = self.indexes.get(collection).map_or(Stamp::ZERO, |index| index.epoch);
         let (collection, catalogue) = (collection.clone(), self.catalogue);
         let request = QuorumRequest { collection, epoch, catalogue, document: *document, known };
-        let request = Message::QuorumRead { read, request };
-        let bytes = request.size();
-        for &member in members {
-            let end = self.channel(member).note_sent(bytes);
-            // The request promises nothing, so it need not wait for the disk.
-            cx.send_now(member, request.clone());
-            self.read_delivery(read, member).expect("the read has asked this member").on_sent(end, cx.now);
-        }
+        Message::QuorumRead { read, request }
     }
 
     fn read_delivery(&mut self, read: SessionId, member: NodeId) -> Option<&mut Delivery> {
@@ -121,23 +144,43 @@ impl Replica {
         cx: &mut Context<'_, Self>,
     ) {
         let QuorumRequest { collection, catalogue, document, known, .. } = request;
+        self.answer_read(from, read, (&collection, catalogue), [(document, known)], cx);
+    }
+
+    /// Sends the states of these documents, unless they have the hash that the coordinator knows.
+    pub(super) fn answer_read(
+        &mut self,
+        from: NodeId,
+        read: SessionId,
+        (collection, catalogue): (&Name, u64),
+        documents: impl IntoIterator<Item = (DocumentId, Option<[u8; 32]>)>,
+        cx: &mut Context<'_, Self>,
+    ) {
         let mut changes = Vec::new();
-        if let Some((_, state)) = self.store.collection_states().find(|(name, _)| **name == collection) {
+        if let Some(state) = self.store.collection_state(collection) {
             // The creation or deletion of the collection is a write that the coordinator may lack, too.
             if catalogue != self.catalogue {
                 changes.push(Change::Collection { name: collection.clone(), state: state.clone() });
             }
-            let own = self.store.state(collection.as_str(), document).filter(|own| Some(own.hash()) != known);
-            let epoch = state.epoch;
-            changes.extend(own.map(|own| Change::Document {
-                collection: collection.clone(),
-                epoch,
-                id: document,
-                state: own.clone(),
+            changes.extend(documents.into_iter().filter_map(|(id, known)| {
+                let own =
+                    self.store.state(collection.as_str(), id).filter(|own| Some(own.hash()) != known)?;
+                Some(Change::Document {
+                    collection: collection.clone(),
+                    epoch: state.epoch,
+                    id,
+                    state: own.clone(),
+                })
             }));
         }
+        let has_many = changes.len() > 2;
         let answer = Message::QuorumAnswer { read, changes };
-        let is_long = answer.size() >= LONG;
+        let bytes = answer.size();
+        // A link takes no longer message. Without an answer, the deletion by content stays unconfirmed.
+        if has_many && bytes > self.store.limits().merged_state_bytes.into() {
+            return;
+        }
+        let is_long = bytes >= LONG;
         if is_long && !self.channel(from).has_room_for_answer(cx.now) {
             // The coordinator asks again. By then, an earlier answer may have given it the same state.
             return self.probe(from, cx);
@@ -164,17 +207,28 @@ impl Replica {
             return self.on_fetch_refused(from, read);
         }
         self.reads.get_mut(&read).expect("merging ends no read").deliveries.confirm(from);
-        if self.reads.get(&read).is_some_and(|pending| pending.answers() >= pending.copies)
-            && let Some(PendingRead { command, collection, document, copies, write, .. }) =
-                self.reads.remove(&read)
+        if self.reads.get(&read).is_some_and(|pending| pending.answers() >= pending.quorum.copies)
+            && let Some(pending) = self.reads.remove(&read)
         {
             cx.cancel(Timer::Answer(read));
-            if let Some(write) = write {
-                return self.carry_out(command, *write, copies, true, cx);
-            }
-            let found = self.read(Command::GetDocument { collection, id: document });
+            self.finish_read(pending, cx);
+        }
+    }
+
+    fn finish_read(&mut self, pending: PendingRead, cx: &mut Context<'_, Self>) {
+        if let (Some(asked), Some(write)) = (&pending.matches, &pending.write)
+            && !asked.is_second_round
+            && let Some(mut matches) = self.matches_of(write).filter(|matches| !asked.include(matches))
+        {
+            matches.is_second_round = true;
+            let (matches, deliveries) = (Some(matches), Deliveries::to(self.others.as_slice()));
+            return self.begin_read(PendingRead { began: cx.now, deliveries, matches, ..pending }, cx);
+        }
+        let (id, quorum) = (pending.command, pending.quorum);
+        match pending.into_command() {
             // Also "no such document" waits for the disk: it may rest on a tombstone that has just arrived.
-            cx.reply(command, found.unwrap_or_else(Reply::Refused));
+            get if get.is_read() => cx.reply(id, self.read(get).unwrap_or_else(Reply::Refused)),
+            write => self.carry_out(id, write, quorum, true, cx),
         }
     }
 
@@ -187,27 +241,33 @@ impl Replica {
 
     /// Retransmits the requests that are lost, or gives up.
     pub(in crate::replica) fn check_read(&mut self, read: SessionId, cx: &mut Context<'_, Self>) {
+        let quorum = self.reads.get(&read).expect("the read is pending").quorum;
+        let may_reach = self.may_reach(quorum);
         let pending = self.reads.get_mut(&read).expect("the read is pending");
         let mut possible = 1;
         let (mut lost, mut silent) = (Vec::new(), Vec::new());
         for (&member, delivery) in pending.deliveries.by_member.iter_mut() {
             let channel = self.channels.get(&member).expect("a delivery has a channel");
-            if delivery.check(channel, cx.now) {
+            if delivery.check(channel, quorum, cx.now) {
                 lost.push(member);
             }
             if !matches!(delivery.stage, Stage::Confirmed | Stage::Refused) {
                 silent.push(member);
             }
-            possible += u32::from(delivery.may_succeed(channel, cx.now));
+            possible += u32::from(delivery.may_succeed(channel, quorum.patience_of_read(channel), cx.now));
         }
-        // A member that was silent before the read may be back in a moment.
-        let is_hopeless = silent.is_empty() || cx.now.since(pending.began) >= PATIENCE;
-        if possible < pending.copies && is_hopeless {
-            let have = pending.answers();
-            let Some(PendingRead { command, copies, write, .. }) = self.reads.remove(&read) else { return };
+        let is_hopeless = silent.is_empty() || !may_reach || cx.now.since(pending.began) >= quorum.grace();
+        if possible < quorum.copies && is_hopeless {
+            let Some(pending) = self.reads.remove(&read) else { return };
+            self.note_silent(&pending.deliveries);
+            if !quorum.is_named {
+                return self.carry_out_alone(pending.command, pending.into_command(), cx);
+            }
+            let (have, copies) = (pending.answers(), quorum.copies);
+            let PendingRead { command, write, .. } = pending;
             return match write.map(|write| *write) {
                 // The members answer, but not to this: they may run a release without quorum reads.
-                Some(write) if silent.is_empty() => self.carry_out(command, write, copies, true, cx),
+                Some(write) if silent.is_empty() => self.carry_out(command, write, quorum, true, cx),
                 // Nothing is written, and the refusal may be wrong. A deletion may repeat one that this replica has.
                 Some(write) if !write.is_deletion() => {
                     cx.reply_now(command, Reply::FewerCopies { have: 0, copies })

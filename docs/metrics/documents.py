@@ -493,7 +493,7 @@ def _still_counts(pair: Any) -> bool:
     if pair.epoch_there != pair.epoch:
         return False
     sums = {path for path, dot in json.loads(pair.dots) if _covers(dot, pair.write)}
-    return set(json.loads(pair.paths)) <= sums & json.loads(pair.stamps_there).keys()
+    return set(json.loads(pair.paths)) <= sums & set(json.loads(pair.stamps_there))
 
 
 def _is_within(path: str, above: str) -> bool:

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use rustix::process::Signal;
+use rustix::process::{Pid, Signal, kill_process};
 use seedbed_real::deploy::NodePlan;
 use serde_json::{Value, json};
 
@@ -266,6 +266,31 @@ fn neither_a_cut_nor_a_retry_damages_the_file_of_a_program() {
     assert_eq!(fixture.read("held/out"), "first\nlast\n");
 }
 
+#[cfg_attr(not(target_os = "linux"), ignore = "it finds processes in /proc")]
+#[test]
+fn the_run_of_a_frozen_worker_is_suspended_before_another_replaces_it() {
+    let fixture = up("programs-frozen", "farm", &format!("{FARM}{WRITER}"));
+    let hub = Client::of(&fixture, 0, TOKEN);
+    workers(&hub, 2);
+    hub.done("task submit --program write");
+    let first = within("the run", || {
+        let pid = fixture.read(&format!("held/{}", files(&fixture, "held", "run").pop()?));
+        pid.strip_suffix('\n').map(|pid| format!("/proc/{pid}/status"))
+    });
+    let worker = hub.send("GET /api/v1/tasks/0", "").1["workers"][0].as_u64().expect("its worker") as u32;
+    let pid = Pid::from_raw(fixture.process(worker).expect("it runs").pid() as i32).expect("a number");
+    kill_process(pid, Signal::STOP).expect("it runs");
+    within("the second run", || files(&fixture, "held", "run").get(1).cloned());
+    // The first run would see this file, and append a line.
+    fixture.write("open", "");
+    let progress = hub.done("task progress --wait");
+    kill_process(pid, Signal::CONT).expect("it runs");
+    // With SIGTERM, it would remove the output.
+    within("the end of the first run", || (!fs::exists(&first).expect("a path")).then_some(()));
+    assert_eq!(fixture.read("held/out"), "first\nlast\n");
+    assert!(!progress.contains("warning"), "{progress}");
+}
+
 #[test]
 fn the_cleanup_of_a_killed_worker_ends_before_the_next_run() {
     let mut fixture = up("programs-cleaned", "farm", &format!("{FARM}{WRITER}"));
@@ -374,11 +399,14 @@ fn a_wait_refuses_the_task_of_a_hub_that_was_restored() {
     signal(&fixture, waiting, Signal::STOP);
     fixture.restore();
     let hub = Client::of(&fixture, 0, TOKEN);
-    assert_eq!(hub.done(submit), "0 to 1");
-    hub.done("task cancel 0-1");
+    // The numbers jump, so that the lost ones stay unknown.
+    let first: u64 = hub.done("task submit --program say --value word=a").parse().expect("a number");
+    assert!(first > 1 && hub.run("task result 1").code == Some(1), "{first}");
+    assert!(hub.done("task progress --wait").ends_with("1 of 1 tasks have ended: 1 validated"));
+    assert_eq!(hub.send("GET /api/v1/summary", "").1["skipped"], json!([[0, first]]));
     signal(&fixture, waiting, Signal::CONT);
-    assert_eq!(fixture.end(waiting), Some(2));
-    assert!(fixture.read("waiting").contains("the hub has lost task 1"), "{}", fixture.read("waiting"));
+    assert_eq!(fixture.end(waiting), Some(1));
+    assert!(fixture.read("waiting").contains("lost in a restore"), "{}", fixture.read("waiting"));
 }
 
 #[test]

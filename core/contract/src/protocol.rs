@@ -212,6 +212,15 @@ pub trait Protocol: Sized + Clone + Serialize + Send + 'static {
         true
     }
 
+    /// The time of the node's steady clock from which a job must have no effects, unless a later step extends it. A real node asks
+    /// after its steps, and the job sees [`Store::permitted_until`](super::Store::permitted_until). A job that starts without such
+    /// a time never gets one. The simulator does not suspend jobs.
+    #[doc(hidden)]
+    fn job_permitted_until(&self, job: &Self::Job) -> Option<super::Time> {
+        let _ = job;
+        None
+    }
+
     /// Whether the node needs the data of a [stream](Wire::stream) to it. The simulator asks before the stream begins, and after a
     /// notice that withdraws jobs.
     #[doc(hidden)]

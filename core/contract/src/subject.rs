@@ -543,6 +543,12 @@ pub trait Store {
     fn is_cancelled(&self) -> bool {
         false
     }
+
+    /// The latest [`Protocol::job_permitted_until`] of the job, in nanoseconds since the machine was started.
+    #[doc(hidden)]
+    fn permitted_until(&self) -> Option<u64> {
+        None
+    }
 }
 
 /// The result of a command, from the client's point of view.

@@ -20,6 +20,14 @@ impl<M: Machine> Group<M> {
         }
     }
 
+    /// The latest time at which a majority is known to have followed this leader, by its steady clock. No successor was elected before.
+    #[must_use]
+    pub fn followed_at(&self, now: Time) -> Option<Time> {
+        // The only voter sends no heartbeats.
+        let is_alone = self.leads() && self.members().electorate().ids() == [self.me];
+        if is_alone { Some(now) } else { self.raft.followed_at() }
+    }
+
     /// Starts a new group from a machine that has a state, but no log yet. `now` is the log's clock.
     pub fn bootstrap(&mut self, machine: M, now: Time, cx: &mut Cx<'_, M>) {
         let at = Position { term: 1, index: 1 };

@@ -126,8 +126,8 @@ impl Subject for Cluster {
             },
             Check {
                 name: crate::experiment::probe::ONE_RUN_AT_A_TIME,
-                about: "no native program has been started again except after a failure, a restart or a long outage, and none was \
-                        stopped without a cancellation",
+                about: "no two runs of a native program have acted at the same time, and none was stopped unless it was cancelled or \
+                        suspended",
             },
         ];
         [own.as_slice(), replication::CONDITIONS].concat()

@@ -55,7 +55,7 @@ async function tasksView(place, service) {
       seesAll && filter("latest", null, isLatest),
       ...Object.entries(STAGE_FILTERS).map(([it, text]) => filter(text, it, !isLatest && it === (place.stage ?? "all"))),
     ),
-    ...await (place.search ? searchTasks(place, stage, submitted) : isLatest ? latestTasks(place, service, summary) : listTasks(place, service, stage)),
+    ...await (place.search ? searchTasks(place, stage, summary) : isLatest ? latestTasks(place, service, summary) : listTasks(place, service, stage)),
     heading("Workers"),
     workersTable(workers),
   ];
@@ -80,13 +80,19 @@ async function listTasks(place, service, stage) {
   return [failedTaskFinding(items), total, tasksTable(items, noTasks(service)), pager(place, next)];
 }
 
-// The tasks before the number `place.before`, or else the latest ones. The newest comes first.
-async function latestTasks(place, service, { submitted, forgotten = 0 }) {
+// The number of the task that has `position` tasks before it. A restore skips numbers.
+function taskNumberAt(position, { skipped = [] }) {
+  return skipped.reduce((number, [start, end]) => number >= start ? number + end - start : number, position);
+}
+
+// The tasks before the position `place.before`, or else the latest ones. The newest comes first.
+async function latestTasks(place, service, summary) {
+  const { submitted, forgotten = 0 } = summary;
   const end = Math.min(Number(place.before) || submitted, submitted);
   const start = Math.max(0, end - PAGE);
-  const [page, oldest] = await Promise.all([readTasks(start, PAGE), readTasks(0, 1)]);
+  const [page, oldest] = await Promise.all([readTasks(taskNumberAt(start, summary), PAGE), readTasks(0, 1)]);
   // If the hub has forgotten some of these numbers, it fills the page with later ones.
-  const tasks = page.items.filter((task) => task.task < end);
+  const tasks = page.items.filter((task) => task.task < taskNumberAt(end, summary));
   const extent = `${count(tasks.length)} of ${counted(submitted - forgotten, "task")}, the newest first.`;
   return [
     failedTaskFinding(tasks),
@@ -94,20 +100,22 @@ async function latestTasks(place, service, { submitted, forgotten = 0 }) {
     tasksTable(tasks.toReversed(), submitted ? "" : noTasks(service)),
     links(
       end < submitted && link("Newer tasks", { ...place, before: end + PAGE < submitted ? end + PAGE : null }),
-      oldest.items[0]?.task < start && link("Older tasks", { ...place, before: start }),
+      oldest.items[0]?.task < taskNumberAt(start, summary) && link("Older tasks", { ...place, before: start }),
     ),
   ];
 }
 
 // The scan begins with the oldest task. So the search first asks for the task with this number, and for the latest ones.
-async function searchTasks(place, stage, submitted) {
+async function searchTasks(place, stage, summary) {
+  const { submitted } = summary;
   const contains = containing(place.search);
   const matches = (task) => String(task.task) === place.search || contains(
     task.name, taskUser(task), task.stage, stageText(task), taskProgram(task), task.answer_start, task.reason, task.warning);
   const read = (from, limit = SCAN_PAGE) => readTasks(from, limit, stage);
   const shortcut = async () => {
-    const isNumber = /^\d+$/.test(place.search) && Number(place.search) < submitted;
-    const pages = await Promise.all([isNumber && read(place.search, 1), submitted > SCAN_PAGE && read(submitted - SCAN_PAGE)]);
+    const isNumber = /^\d+$/.test(place.search) && Number(place.search) < taskNumberAt(submitted, summary);
+    const latest = submitted > SCAN_PAGE && read(taskNumberAt(submitted - SCAN_PAGE, summary));
+    const pages = await Promise.all([isNumber && read(place.search, 1), latest]);
     return pages.flatMap((page) => page.items ?? []).filter(matches);
   };
   const scan = await scanned(["tasks", stage, place.search], { read, shortcut, matches, identify: (task) => task.task });

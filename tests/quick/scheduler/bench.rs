@@ -1,9 +1,11 @@
 //! A world of a hub and workers with clients at the hub's door, and the probe.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use seedbed_contract::{
-    CommandId, Dice, Duration, Findings, Keys, Life, NodeId, Observation, Probe, Purpose, Subject, Time, Turn,
+    CommandId, Dice, Duration, EffectOf, Findings, Keys, Life, NodeId, Observation, Probe, Protocol, Purpose,
+    RunEvent, Subject, Time, Turn,
 };
 use seedbed_core_tasks::cluster::{
     Cluster, ClusterProbe, Command, HUB, Load, Message, Notice, Parameters, Reply, Submissions,
@@ -33,6 +35,11 @@ pub(crate) struct Eyes {
 impl Bench {
     /// Nodes that have just started, on CPUs as their parameters say.
     pub(crate) fn new(parameters: &Parameters, setup: Setup) -> Self {
+        Self::speaking(Cluster::VERSION, parameters, setup)
+    }
+
+    /// The same, but the nodes speak this version of the protocol.
+    pub(crate) fn speaking(version: u16, parameters: &Parameters, setup: Setup) -> Self {
         let config = Arc::new(Cluster::config(parameters, setup.nodes).expect("sound parameters"));
         let cpu = |node| {
             let (cores, _) = Cluster::cores(&config, NodeId(node)).unwrap_or((1, 1.0));
@@ -42,6 +49,9 @@ impl Bench {
         let probe = ClusterProbe::new(&config, setup.nodes);
         let mut world = World::new(config, setup, JobRunner::registered());
         let mut eyes = Eyes { probe, findings: Findings::default(), replies: Vec::new() };
+        if version < Cluster::VERSION {
+            world.upgrade_at(version, Time(u64::MAX));
+        }
         world.start(&mut eyes);
         Self { world, eyes, asked: 0, last: Time::ZERO }
     }
@@ -96,6 +106,9 @@ impl Eyes {
 impl Watch<Cluster> for Eyes {
     fn sent(&mut self, world: &World<Cluster>, from: NodeId, to: NodeId, _: u64, message: &Message) {
         self.show(world, Observation::Sent { from, to, message });
+    }
+    fn stepped(&mut self, world: &World<Cluster>, node: NodeId, _: &VecDeque<EffectOf<Cluster>>) {
+        self.probe.on_event(RunEvent::Stepped { node }, world, &mut self.findings);
     }
     fn notice(&mut self, world: &World<Cluster>, node: NodeId, notice: &Notice) {
         self.show(world, Observation::Notice { node, notice });

@@ -36,7 +36,7 @@ impl Bench {
     }
 
     /// Runs for the time `after`, and returns the hub that leads then.
-    fn leader(&mut self, after: Duration) -> u32 {
+    pub(crate) fn leader(&mut self, after: Duration) -> u32 {
         self.run_for(after);
         let leads =
             |node: &u32| self.world.state(NodeId(*node)).and_then(|it| it.hub()).is_some_and(|it| it.leads());

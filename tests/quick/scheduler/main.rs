@@ -16,5 +16,6 @@ mod founding;
 mod ground;
 mod hubs;
 mod planted;
+mod programs;
 mod properties;
 mod trust;

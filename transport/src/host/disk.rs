@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -200,7 +200,12 @@ impl DiskThread {
 
     pub(super) fn blobs_for_job(&self) -> JobBlobs {
         let pack = self.pack_threads.as_ref().map(|threads| Arc::clone(&threads.pack));
-        JobBlobs { shared: Arc::clone(&self.shared), pack, is_cancelled: Arc::default() }
+        JobBlobs {
+            shared: Arc::clone(&self.shared),
+            pack,
+            is_cancelled: Arc::default(),
+            permitted_until: None,
+        }
     }
 }
 
@@ -242,6 +247,7 @@ pub(super) struct JobBlobs {
     pack: Option<Arc<Pack>>,
     /// Whether the job is cancelled, because nobody waits for its outcome any more.
     pub(super) is_cancelled: Arc<AtomicBool>,
+    pub(super) permitted_until: Option<Arc<AtomicU64>>,
 }
 
 impl BlobStore for JobBlobs {
@@ -255,6 +261,10 @@ impl BlobStore for JobBlobs {
 
     fn is_cancelled(&self) -> bool {
         self.is_cancelled.load(Ordering::Relaxed)
+    }
+
+    fn permitted_until(&self) -> Option<u64> {
+        Some(self.permitted_until.as_ref()?.load(Ordering::Relaxed))
     }
 
     fn blob(&self, id: BlobId) -> Option<Blob> {

@@ -185,7 +185,9 @@ impl<P: Protocol> Node<P> {
 
     fn submit_job(&mut self, job: P::Job) {
         let counters = &mut self.counters;
-        *match self.jobs.submit(job, self.disk.blobs_for_job()) {
+        let mut blobs = self.disk.blobs_for_job();
+        blobs.permitted_until = self.jobs.permits.add(&job, &self.state, &self.clock);
+        *match self.jobs.submit(job, blobs) {
             JobAdmission::Accepted => &mut counters.jobs,
             JobAdmission::QueueFull => &mut counters.jobs_overflowed,
             JobAdmission::NoService => &mut counters.jobs_failed,

@@ -13,6 +13,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
 use super::disk::JobBlobs;
+use super::job_permits::JobPermits;
 use crate::background_errors::note_job_without_thread;
 use crate::task;
 
@@ -95,6 +96,7 @@ pub(super) struct Jobs<P: Protocol> {
     limits: JobLimits,
     running: usize,
     awaited: Vec<RunningJob<P::Job>>,
+    pub(super) permits: JobPermits<P>,
     waiting: VecDeque<(Arc<Service<P>>, P::Job, JobBlobs)>,
     /// The events of running jobs. The channel needs no bound, because each job sends at most two.
     events: UnboundedReceiver<JobEvent<P>>,
@@ -147,6 +149,7 @@ impl<P: Protocol> Jobs<P> {
             limits,
             running: 0,
             awaited: Vec::new(),
+            permits: JobPermits::new(),
             waiting: VecDeque::new(),
             events,
             event_sender,

@@ -11,6 +11,7 @@ mod counters;
 mod disk;
 mod effects;
 pub(crate) mod handle;
+mod job_permits;
 mod jobs;
 mod lazy_records;
 mod node;

@@ -163,6 +163,7 @@ impl<P: Protocol> Node<P> {
     fn end_turn(&mut self) {
         self.watch.watch.flush();
         self.jobs.cancel_unwanted(&self.state);
+        self.jobs.permits.renew(&self.state, &self.clock);
         if self.lazy.next_check().is_some() && self.lazy.poll_due(self.clock.steady()) {
             self.write_lazy_records(self.steps - 1);
         }

@@ -231,10 +231,10 @@ impl HubNode {
 
     /// This hub has got its state from another one, which reports no ends of tasks.
     pub(super) fn look_for_ended(&mut self, cx: &mut Cx<'_>) {
-        let submitted = self.hub().submitted();
+        let next_task = self.hub().next_task();
         let has_ended = |hub: &Hub, task: TaskId| match hub.stage(task) {
             Some(stage) => stage.is_final(),
-            None => task.0 < submitted,
+            None => task < next_task,
         };
         for (task, command) in std::mem::take(&mut self.clients.waiting) {
             match has_ended(self.hub(), task) {

@@ -7,6 +7,9 @@
 //! messages: a worker lists its copies, and the hub sends it again the copies that it should have, and revokes those that are
 //! no longer needed.
 
+mod authority;
+mod restarts;
+
 use std::sync::Arc;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
@@ -20,10 +23,9 @@ use super::machine::{Change, HubLog, ReplicatedHub, first_copy_at};
 use super::messages::{AssignedCopy, Job, JobOutcome, Message, Notice, Record, Refusal, Timer};
 use super::modules::Modules;
 use super::parameters::Config;
-use super::restarts::Restarts;
 use super::shipping::origin::Origin;
 use super::shipping::{Orders, assignment};
-use super::upgrade::{JOBS_ALWAYS_SAVED, SPARES_LATER_COPIES};
+use super::upgrade::{JOBS_ALWAYS_SAVED, SPARES_LATER_COPIES, TERMS_AND_PERMITS};
 use super::worker::Worker;
 use super::{Cluster, Cx, store};
 use crate::call::{Call, Service};
@@ -32,6 +34,7 @@ use crate::hub::{
 };
 use crate::program::Failure;
 use crate::trust::{Comparator, Identity, TaskAnswer, Validation};
+use restarts::Restarts;
 
 /// The maximum number of assignments in one message.
 const ASSIGNMENTS_MAX: usize = 256;
@@ -407,7 +410,7 @@ impl HubNode {
             workers.insert(node(worker));
         }
         for worker in workers {
-            cx.send_now(worker, Message::Leads);
+            self.announce_lead(worker, cx);
         }
         cx.notify(Notice::Resumed { tasks: hub.submitted() });
         if !gone.is_empty() {
@@ -490,6 +493,12 @@ impl HubNode {
             }
             Message::Heartbeat { worker, running } if is_own(worker) => self.beat(worker, running, cx),
             Message::Results { worker, results } if is_own(worker) => self.results(worker, results, cx),
+            Message::WhoLeads { question } => {
+                cx.send_now(from, Message::Leads { term: self.log.term(), question: Some(question) });
+            }
+            Message::AskPermit { worker, question, unconfirmed, permitted } if is_own(worker) => {
+                self.give_permits(worker, question, unconfirmed, permitted, cx);
+            }
             _ => {}
         }
     }
@@ -546,7 +555,7 @@ impl HubNode {
         }
         self.watch.hear(worker, cx.now, true, hub.rules());
         if self.greeted.insert(node(worker)) {
-            cx.send_now(node(worker), Message::Leads);
+            self.announce_lead(node(worker), cx);
         }
         // Most heartbeats tell nothing new.
         if !is_up_to_date || !self.assignments_in_flight.is_empty() {
@@ -745,6 +754,10 @@ impl HubNode {
     fn welcome(&mut self, worker: Identity, leads: bool, cx: &mut Cx<'_>) {
         if !leads {
             return;
+        }
+        if cx.version >= TERMS_AND_PERMITS {
+            // A new life of the worker knows no term.
+            self.greeted.remove(&node(worker));
         }
         let hub = self.log.machine().hub();
         self.watch.begin(worker, cx.now, hub.rules());

@@ -112,22 +112,18 @@ impl HubNode {
         match input {
             Input::Timer { timer } => matches!(
                 timer,
-                Timer::Heartbeat | Timer::Fetched(_) | Timer::Report | Timer::LookAhead | Timer::CheckHolders
+                Timer::Heartbeat
+                    | Timer::Fetched(_)
+                    | Timer::Report
+                    | Timer::LookAhead
+                    | Timer::CheckHolders
+                    | Timer::Permits
             ),
             // The worker of a hub gets its modules from that hub, which asks the others.
             Input::Message { from, message: Message::Module { .. }, .. } => {
                 *from == self.me || !self.is_hub()
             }
-            Input::Message { message, .. } => matches!(
-                message,
-                Message::Leads
-                    | Message::Welcome { .. }
-                    | Message::Unknown { .. }
-                    | Message::Refused { .. }
-                    | Message::Assign { .. }
-                    | Message::Revoke { .. }
-                    | Message::Taken { .. }
-            ),
+            Input::Message { message, .. } => message.is_order() || matches!(message, Message::Leads { .. }),
             // It forwards the tasks that it offloads.
             Input::Command { command: Command::SubmitProfiled { .. }, .. } => {
                 !self.is_hub() && self.worker.is_some()

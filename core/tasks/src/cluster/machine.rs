@@ -175,6 +175,19 @@ impl ReplicatedHub {
         true
     }
 
+    /// Tells the hub of a restore, before the first entry after it.
+    fn begin_entry(&mut self, moment: Moment, outputs: &mut Vec<Output>) {
+        self.rest = None;
+        if self.unfinished.is_none() && self.hub.note_index(moment.index) {
+            self.decide_all(
+                moment,
+                &Event::Restored { index: moment.index },
+                outputs,
+                &mut Progress::default(),
+            );
+        }
+    }
+
     /// Continues with what an earlier step has left, or begins anew. Keeps the progress unless `work` is done.
     fn resume(&mut self, work: impl FnOnce(&mut Self, &mut Progress) -> bool) -> Option<Option<Reply>> {
         let mut progress = self.unfinished.take().map_or_else(Progress::default, |progress| *progress);
@@ -240,6 +253,7 @@ impl Machine for ReplicatedHub {
         change: &Arc<Change>,
         outputs: &mut Vec<Output>,
     ) -> Option<Option<Reply>> {
+        self.begin_entry(moment, outputs);
         self.draw = moment.draw;
         self.resume(|machine, progress| match &**change {
             Change::Events(events) => machine.take(moment, events, outputs, progress),
@@ -284,6 +298,7 @@ impl Machine for ReplicatedHub {
     }
 
     fn advance_part(&mut self, moment: Moment, outputs: &mut Vec<Output>) -> bool {
+        self.begin_entry(moment, outputs);
         if self.unfinished.is_none() && self.hub.wake_at().is_none_or(|at| at > moment.now) {
             return true;
         }

@@ -107,8 +107,8 @@ pub enum Message {
     },
     /// Between hubs: a message of their log.
     Log(Box<replication::Message<Arc<Change>, Query, Option<Reply>>>),
-    /// To a worker: the sender leads the hubs from now on.
-    Leads,
+    /// To a worker, before version 10: the sender leads the hubs from now on.
+    LeadsWithoutTerm,
     /// To another hub: a module to store, as the blob that is sent with this message.
     Keep {
         /// The content address of the module.
@@ -200,6 +200,49 @@ pub enum Message {
         /// The tasks whose outputs return.
         tasks: Vec<TaskId>,
     },
+    /// To a worker: the sender leads the hubs.
+    Leads {
+        /// The sender's term.
+        term: u64,
+        /// The question that this answers, if any.
+        question: Option<Question>,
+    },
+    /// To a hub: a worker has got an order from it, and follows another one.
+    WhoLeads {
+        /// The answer repeats it.
+        question: Question,
+    },
+    /// To the hub: a worker asks whether copies are still its own.
+    AskPermit {
+        /// The identity of the worker.
+        worker: Identity,
+        /// The answer repeats it.
+        question: Question,
+        /// The copies that the worker starts only with a permit.
+        unconfirmed: Vec<CopyId>,
+        /// The copies whose permits it wants to renew.
+        permitted: Vec<CopyId>,
+    },
+    /// To a worker: for some time after its question, no other worker replaces these copies.
+    Permit {
+        /// The worker's question.
+        question: Question,
+        /// That time.
+        length: Duration,
+        /// The copies.
+        granted: Vec<CopyId>,
+        /// The copies that it must not start.
+        refused: Vec<CopyId>,
+    },
+}
+
+/// When a worker has asked something. An answer that repeats this was given afterwards.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Question {
+    /// The random number that the worker drew when it started.
+    pub begun: u64,
+    /// The time of its steady clock.
+    pub at: Time,
 }
 
 /// Names the variants of [`Message`].
@@ -223,9 +266,28 @@ macro_rules! kinds {
 
 impl Message {
     kinds! {
-        others: Join, Leave, Heartbeat, Results, Want, Welcome, Unknown, Refused, Assign, Revoke, Taken, Module, Log, Leads, Keep, Kept;
+        others: Join, Leave, Heartbeat, Results, Want, Welcome, Unknown, Refused, Assign, Revoke, Taken, Module, Log, LeadsWithoutTerm,
+            Keep, Kept, Leads, WhoLeads, AskPermit, Permit;
         signals: Ship, Data, Returned, Progress, Resupply, Forward, ForwardReply, AskReceipt, Shutdown, Report, AskProgress, Holders,
             Ping, Pong, Awaited
+    }
+
+    /// Whether only the leading hub may send this, to a worker.
+    pub(super) const fn is_order(&self) -> bool {
+        matches!(
+            self,
+            Self::LeadsWithoutTerm
+                | Self::Welcome { .. }
+                | Self::Unknown { .. }
+                | Self::Refused { .. }
+                | Self::Assign { .. }
+                | Self::Revoke { .. }
+                | Self::Taken { .. }
+                | Self::Permit { .. }
+                | Self::Resupply { .. }
+                | Self::AskProgress
+                | Self::Holders { .. }
+        )
     }
 }
 
@@ -510,7 +572,7 @@ pub enum Refusal {
     #[error("{0}")]
     Submission(String),
     /// There is no such task, or the hub has forgotten it.
-    #[error("there is no task {}; it may have been forgotten long after it ended", .0.0)]
+    #[error("there is no task {}; it may have been forgotten long after it ended, or lost in a restore", .0.0)]
     NoTask(TaskId),
     /// The task belongs to another user, or it has ended.
     #[error("task {} is another user's, or it has ended", .0.0)]
@@ -697,6 +759,8 @@ pub enum Timer {
     Leave,
     /// A worker: look for holders that have not answered.
     CheckHolders,
+    /// A worker: ask for permits.
+    Permits,
 }
 
 /// How a worker ended a copy.

@@ -9,6 +9,8 @@
 //! worker: Join -->                 hub: Leads, Welcome, Refused, Unknown
 //!         Heartbeat -->                 Assign, Revoke again, if they were lost
 //!         Results --> Taken             Assign, Revoke
+//!         WhoLeads --> Leads
+//!         AskPermit --> Permit
 //!         Want --> Module
 //!         Progress --> Resupply
 //!         Shutdown --> Refused
@@ -36,7 +38,6 @@ mod modules;
 mod parameters;
 pub(crate) mod policies;
 mod questions;
-mod restarts;
 mod shipping;
 mod shutdown;
 mod store;
@@ -45,7 +46,7 @@ mod worker;
 
 use std::sync::Arc;
 
-use seedbed_contract::{Context, Input, InputOf, NodeId, Occasion, Protocol};
+use seedbed_contract::{Context, Input, InputOf, NodeId, Occasion, Protocol, Time};
 use seedbed_core_log::{self as replication, Embedded, EmbedsLog, MessageOf};
 use serde::Serialize;
 
@@ -56,8 +57,8 @@ pub use crate::experiment::workload::work::WorkDistribution;
 pub use hub_node::HubNode;
 pub use machine::{Change, ReplicatedHub};
 pub use messages::{
-    AssignedCopy, Command, How, Job, JobOutcome, Message, Notice, Query, Record, Refusal, Reply, Summary,
-    TaskStatus, Timer, WorkerStatus,
+    AssignedCopy, Command, How, Job, JobOutcome, Message, Notice, Query, Question, Record, Refusal, Reply,
+    Summary, TaskStatus, Timer, WorkerStatus,
 };
 pub use parameters::{Config, Flaw, Parameters, Sabotage, WorkerSpec};
 pub(crate) use parameters::{KINDS_MAX, USUAL_RATE};
@@ -109,7 +110,7 @@ impl Cluster {
 }
 
 impl Protocol for Cluster {
-    const VERSION: u16 = 9;
+    const VERSION: u16 = 10;
     const OLDEST: u16 = 9;
     const EARLIEST: u16 = 3;
     type Config = Config;
@@ -165,6 +166,10 @@ impl Protocol for Cluster {
             Self::Worker(worker) => worker.wants(job),
             Self::Byzantine(byzantine) => byzantine.worker().wants(job),
         }
+    }
+
+    fn job_permitted_until(&self, job: &Job) -> Option<Time> {
+        self.worker()?.permitted_until(job.copy)
     }
 
     fn wants_stream(&self, message: &Message) -> bool {

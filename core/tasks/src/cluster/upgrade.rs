@@ -37,6 +37,8 @@ pub(super) const REPORTS_TO_ALL_HUBS: u16 = 9;
 pub(super) const ANSWERED_COPIES_LEAVE: u16 = 9;
 /// The version of the protocol from which a hub revokes no copy of a later leader.
 pub(super) const SPARES_LATER_COPIES: u16 = 9;
+/// The version of the protocol from which leaders tell their terms, and native programs need permits.
+pub(super) const TERMS_AND_PERMITS: u16 = 10;
 
 impl HubNode {
     /// Logs the rules that must not wait for a loss.

@@ -2,7 +2,9 @@
 
 mod drain;
 mod holders;
+mod leader;
 mod line;
+mod permits;
 mod supply;
 
 use std::collections::VecDeque;
@@ -19,13 +21,17 @@ use super::messages::{AssignedCopy, How, Job, JobOutcome, Message, Notice, Refus
 use super::parameters::{Config, WorkerSpec};
 use super::shipping::claim_origin;
 use super::shipping::origin::Origin;
-use super::upgrade::{ANSWERED_COPIES_LEAVE, BUSY_WORKERS_RETURN, ONE_RUN_AT_A_TIME, ORDERLY_SHUTDOWN};
+use super::upgrade::{
+    ANSWERED_COPIES_LEAVE, BUSY_WORKERS_RETURN, ONE_RUN_AT_A_TIME, ORDERLY_SHUTDOWN, TERMS_AND_PERMITS,
+};
 use super::{Cluster, Cx, HUB};
 use crate::call::{Call, stand_in};
 use crate::hub::{Capacity, CopyId, EarlierLives};
 use crate::trust::{Fixed, Identity};
 use drain::Drain;
+use leader::Leader;
 use line::Line;
+use permits::Permits;
 use supply::Supply;
 
 /// The maximum number of copies that a worker has at a time.
@@ -47,6 +53,8 @@ pub struct Worker {
     me: Identity,
     /// The hub that led last, as far as the worker knows.
     hub: NodeId,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    leader: Option<Leader>,
     /// A random number, drawn when this identity started.
     begun: u64,
     capacity: Capacity,
@@ -60,6 +68,8 @@ pub struct Worker {
     /// The started copies whose effects must be over before the hub hears of their end.
     #[serde(skip)]
     programs: OrderedMap<CopyId, ProgramState>,
+    #[serde(skip_serializing_if = "Permits::is_empty")]
+    permits: Permits,
     /// Copies that have yet to start, because others occupy the room that the hub has kept for them. They go before the line.
     queue: VecDeque<AssignedCopy>,
     #[serde(skip_serializing_if = "Line::is_empty")]
@@ -115,6 +125,7 @@ impl Worker {
             config: Arc::clone(config),
             me: me.into(),
             hub: HUB,
+            leader: None,
             begun: 0,
             capacity: Capacity {
                 cores: 1,
@@ -128,6 +139,7 @@ impl Worker {
             running: OrderedSet::new(),
             occupied: OrderedMap::new(),
             programs: OrderedMap::new(),
+            permits: Permits::default(),
             queue: VecDeque::new(),
             line: Line::default(),
             supply: Supply::default(),
@@ -240,6 +252,7 @@ impl Worker {
         }
         self.running.clear();
         self.programs.clear();
+        self.permits = Permits::default();
         self.queue.clear();
         self.line = Line::default();
         self.supply = Supply::default();
@@ -258,6 +271,7 @@ impl Worker {
                 self.begin(cx);
             }
             Input::Timer { timer: Timer::Heartbeat } => self.beat(cx),
+            Input::Timer { timer: Timer::Permits } => self.on_permit_timer(cx),
             Input::Timer { timer: Timer::Report } => self.report_progress(cx),
             Input::Timer { timer: Timer::CheckHolders } => self.leave_silent_holders(cx),
             Input::Timer { timer: Timer::Fetched(copy) } => {
@@ -306,7 +320,10 @@ impl Worker {
             self.request_data(cx);
         }
         self.report_uploads(cx);
-        let waiting = self.queue.len() + self.line.iter().len() + self.supply.uploading.len();
+        let waiting = self.queue.len()
+            + self.line.iter().len()
+            + self.supply.uploading.len()
+            + self.permits.unconfirmed_count();
         debug_assert_eq!(
             self.running.len(),
             waiting + self.occupied.len() + self.supply.returning.len(),
@@ -355,17 +372,18 @@ impl Worker {
         self.report(cx);
     }
 
-    /// Another hub leads, or the same one again, perhaps with an old copy of its log. Then it may need results again.
+    /// Another hub leads, or the same one again.
     fn follow(&mut self, hub: NodeId, cx: &mut Cx<'_>) {
         self.hub = hub;
-        self.done.clear();
         if !self.config.parameters.durable {
             // Such a hub gives the numbers of its forgotten tasks to new ones.
+            self.done.clear();
             self.supply.arrived = Default::default();
             self.origin = Origin::default();
         }
         self.results_in_flight.lose(hub);
         self.report(cx);
+        self.ask_for_all_permits(cx);
     }
 
     /// Sends a heartbeat, and repeats everything that the hub has not confirmed. Whoever leads hears it.
@@ -394,12 +412,24 @@ impl Worker {
 
     fn hear(&mut self, from: NodeId, message: Message, blob: Option<Blob>, cx: &mut Cx<'_>) {
         match message {
-            Message::Leads => self.follow(from, cx),
+            Message::Leads { term, question } => self.on_leads(from, term, question, cx),
+            _ if message.is_order() && !self.takes_orders_from(from, cx) => self.ask_who_leads(from, cx),
+            Message::LeadsWithoutTerm => {
+                // It may have an old copy of its log, and need results again. Since version 10, a permit shows that.
+                if cx.version < TERMS_AND_PERMITS {
+                    self.done.clear();
+                }
+                self.follow(from, cx);
+            }
+            Message::Permit { question, length, granted, refused } if question.begun == self.begun => {
+                self.on_permit(question.at, length, granted, refused, cx);
+            }
             Message::Welcome { begun } if begun == self.begun => {
                 // Several requests may be under way, and the answer to the last one comes last.
                 self.supply.round_trip = cx.now.since(self.joined_at);
                 (self.is_welcome, self.hub) = (true, from);
                 self.forward_held_commands(cx);
+                self.ask_for_all_permits(cx);
             }
             Message::Unknown { worker } if worker == self.me => {
                 self.is_welcome = false;
@@ -410,7 +440,7 @@ impl Worker {
             Message::Assign { begun, assignments } if begun == self.begun => {
                 // The welcome may be lost.
                 self.forward_held_commands(cx);
-                self.take(assignments, cx);
+                self.take(from, assignments, cx);
             }
             // A late registration of an earlier life may have replaced this one. If not, the hub only repeats its welcome.
             Message::Welcome { .. } | Message::Assign { .. } if self.is_welcome => {
@@ -439,19 +469,45 @@ impl Worker {
         self.unforwarded.take().into_iter().flatten().for_each(|message| cx.send_now(self.hub, message));
     }
 
-    fn take(&mut self, assignments: Vec<AssignedCopy>, cx: &mut Cx<'_>) {
+    fn take(&mut self, hub: NodeId, assignments: Vec<AssignedCopy>, cx: &mut Cx<'_>) {
         if self.is_draining() {
             return;
         }
+        let mut unconfirmed = Vec::new();
         for assignment in assignments {
             let copy = assignment.copy;
             let is_known = self.running.contains(&copy) || self.results.contains_key(&copy);
-            if is_known || self.done.contains(&copy) || self.running.len() >= COPIES_MAX {
+            if is_known || self.running.len() >= COPIES_MAX {
                 continue;
             }
-            self.running.insert(copy);
-            self.admit(assignment, cx);
+            if cx.version >= TERMS_AND_PERMITS
+                && (self.is_exclusive(&assignment.call) || self.may_have_run(copy))
+            {
+                self.running.insert(copy);
+                unconfirmed.push(assignment);
+            } else if !self.done.contains(&copy) {
+                self.running.insert(copy);
+                self.admit(assignment, cx);
+            }
         }
+        if !unconfirmed.is_empty() {
+            self.await_permits(hub, unconfirmed, cx);
+        }
+        self.begin_admitted(cx);
+    }
+
+    /// Whether two runs of this call must never act at the same time.
+    fn is_exclusive(&self, call: &Call) -> bool {
+        call.program().is_some_and(|program| !self.capacity.is_idempotent(&program.name))
+    }
+
+    /// Whether the worker has ended this copy before, or has forgotten whether it has.
+    fn may_have_run(&self, copy: CopyId) -> bool {
+        self.done.contains(&copy)
+            || self.done.len() == DONE_MAX && self.done.first().is_some_and(|first| copy < *first)
+    }
+
+    fn begin_admitted(&mut self, cx: &mut Cx<'_>) {
         self.begin_next(cx);
         if let Some(period) = self.queue.iter().map(|assignment| self.period_of(assignment)).min() {
             self.plan_report(period, cx);
@@ -519,7 +575,7 @@ impl Worker {
             let answer = stand_in(&call.argument());
             return self.end(copy, JobOutcome::Answered(answer.into()), cx);
         }
-        if call.program().is_some_and(|program| !self.capacity.is_idempotent(&program.name)) {
+        if self.is_exclusive(&call) {
             self.programs.insert(copy, ProgramState::Running);
         }
         cx.run(Job { copy, call, work });
@@ -542,6 +598,7 @@ impl Worker {
             return None;
         }
         self.programs.remove(&copy);
+        self.permits.forget(copy);
         let how = match outcome {
             JobOutcome::Answered(_) => How::Answered,
             JobOutcome::Failed(_) => How::Failed,
@@ -676,7 +733,7 @@ mod tests {
 
     use super::*;
     use crate::call::Limits;
-    use crate::cluster::Parameters;
+    use crate::cluster::{Parameters, Question};
     use crate::program::ProgramCall;
 
     /// Outside a cloud, only the first nodes are hubs. Node 0 is one here, and computes, too.
@@ -696,8 +753,12 @@ mod tests {
                 vec![AssignedCopy { copy: CopyId(1), call, work, data, cores: 1, ram, terms: None }];
             let assign = Message::Assign { begun: bench.node.worker().unwrap().begun, assignments };
             for from in [JOINED, 2, HUB.0] {
-                bench.hear(from, Message::Leads);
-                let effects = bench.hear(from, assign.clone());
+                bench.hear(from, Message::Leads { term: 1, question: None });
+                bench.hear(from, assign.clone());
+                let question = Question { begun: bench.node.worker().unwrap().begun, at: bench.now };
+                let (length, granted) = (Duration::from_secs(30), vec![CopyId(1)]);
+                let effects =
+                    bench.hear(from, Message::Permit { question, length, granted, refused: Vec::new() });
                 let runs = effects.iter().any(|effect| matches!(effect, Effect::Run { .. }));
                 assert_eq!(runs, from == HUB.0, "from {from} to {me}");
             }
@@ -719,8 +780,12 @@ mod tests {
         bench.timer(Timer::Fetched(copy));
         bench.hear(HUB.0, Message::Revoke { copies: vec![copy] });
         bench.hear(HUB.0, Message::Taken { copies: vec![copy] });
-        bench.hear(HUB.0, Message::Leads);
         bench.hear(HUB.0, assign);
+        let question = Question { begun: bench.node.worker().unwrap().begun, at: bench.now };
+        bench.hear(
+            HUB.0,
+            Message::Permit { question, length: work, granted: vec![copy], refused: Vec::new() },
+        );
         assert!(bench.node.worker().unwrap().fetching.contains_key(&copy));
         bench.step(Input::Ran { job: Job { copy, call, work }, outcome: JobOutcome::Answered("1".into()) });
         assert!(bench.node.worker().unwrap().fetching.is_empty());

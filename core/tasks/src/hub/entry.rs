@@ -310,6 +310,11 @@ pub enum Event {
         /// The tasks and their successors.
         rerun: Rerun,
     },
+    /// Never in the log: the index of an entry shows that the log was restored before it.
+    Restored {
+        /// That index.
+        index: u64,
+    },
 }
 
 /// The result of a copy.

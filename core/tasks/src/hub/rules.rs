@@ -116,7 +116,10 @@ choice! {
 /// - 9: the tasks of a worker's queue are sent ahead to that worker, whose reports renew leases.
 /// - 10: the jobs of version 9 are dropped. Graceful shutdowns of workers have a limit of their own. Only compared programs are judged.
 ///   Policies that balance load draw among ties. In a simulation, lost results are computed again, and uploads occupy no capacity.
-pub(super) const LATEST_DECISIONS_VERSION: u32 = 10;
+/// - 11: the run of a native program keeps its lease while its worker is registered, and is killed if another has replaced it. After a
+///   restore, the numbers of tasks jump, and programs wait for the runs that the hub has forgotten.
+pub(super) const LATEST_DECISIONS_VERSION: u32 = 11;
+const PROTOCOL_9_DECISIONS_VERSION: u32 = 10;
 const PROTOCOL_8_DECISIONS_VERSION: u32 = 9;
 const PROTOCOL_7_DECISIONS_VERSION: u32 = 8;
 const PROTOCOL_6_DECISIONS_VERSION: u32 = 7;
@@ -216,6 +219,7 @@ impl Rules {
             6 => PROTOCOL_6_DECISIONS_VERSION,
             7 => PROTOCOL_7_DECISIONS_VERSION,
             8 => PROTOCOL_8_DECISIONS_VERSION,
+            9 => PROTOCOL_9_DECISIONS_VERSION,
             _ => LATEST_DECISIONS_VERSION,
         };
         Self { decisions, ..self.clone() }
@@ -264,6 +268,16 @@ impl Rules {
     /// Whether the state counts the [graceful shutdowns](super::lifecycle::shutdown) of workers.
     pub(crate) const fn counts_shutdowns(&self) -> bool {
         self.decisions >= 10
+    }
+
+    /// Whether a worker has suspended a run by the time that the hub stops waiting for it.
+    pub(super) const fn relies_on_permits(&self) -> bool {
+        self.decisions >= 11
+    }
+
+    /// Whether the state has its [restores](super::state::restores).
+    pub(super) const fn tracks_restores(&self) -> bool {
+        self.decisions >= 11
     }
 
     /// Whether the hub tracks which nodes hold the [data](super::data) of tasks.

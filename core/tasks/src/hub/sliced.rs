@@ -219,6 +219,7 @@ impl Transition<'_> {
             Event::LeftForGood { worker } => self.forget_absence(*worker),
             Event::Dropped { worker, copies } => self.on_copies_dropped(*worker, copies),
             Event::Led => self.on_new_leader(),
+            Event::Restored { index } => self.on_restored(*index),
         }
         NextPart::Dispatch
     }

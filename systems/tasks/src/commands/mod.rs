@@ -118,8 +118,13 @@ impl Selection {
             return Ok(0);
         }
         let submitted = summary["submitted"].as_u64().unwrap_or_default();
-        let end = self.to.map_or(submitted, |to| submitted.min(to.saturating_add(1)));
-        let unseen = end.saturating_sub(self.from).saturating_sub(seen as u64);
+        let skipped: Vec<(u64, u64)> = serde_json::from_value(summary["skipped"].clone()).unwrap_or_default();
+        let tasks_below = |number: u64| {
+            let skipped_below = skipped.iter().map(|(start, end)| number.min(*end).saturating_sub(*start));
+            submitted.min(number.saturating_sub(skipped_below.sum()))
+        };
+        let end = self.to.map_or(submitted, |to| tasks_below(to.saturating_add(1)));
+        let unseen = end.saturating_sub(tasks_below(self.from)).saturating_sub(seen as u64);
         if unseen > 0 {
             wait::note(&format!(
                 "{unseen} tasks of this range are not counted: the hub has forgotten them, or they are another user's"

@@ -84,7 +84,7 @@ impl<'a> Waiter<'a> {
         self.read(|hubs| hubs.get(&format!("/api/v1/tasks/{task}")))
     }
 
-    /// A hub that was restored from a backup gives the numbers of lost tasks to others. If it still has the newest awaited task, it
+    /// A hub whose disk was put back by hand gives the numbers of lost tasks to others. If it still has the newest awaited task, it
     /// has all earlier ones.
     fn ensure_awaited(&mut self, status: &Value) -> anyhow::Result<()> {
         let Some(newest) = self.newest.clone() else { return Ok(()) };

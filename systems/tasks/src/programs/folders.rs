@@ -3,6 +3,7 @@
 //! ```text
 //! work/COPY-RANDOM/     while the program runs
 //! /tmp/seedbed-RANDOM/  its `TMPDIR`
+//! permits/COPY-RANDOM   while it runs, unless it is idempotent
 //! cleanups/COPY-RANDOM  until its cleanup has run
 //! logs/PROGRAM-COPY.log the latest runs
 //! ```

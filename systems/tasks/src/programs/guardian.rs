@@ -21,19 +21,24 @@ pub(super) const RUN_VARIABLE: &str = "SEEDBED_RUN";
 /// Between two looks at a cleanup command.
 const LOOK: Duration = Duration::from_millis(2);
 
-/// `$0` is the run's entry in the environment. On Linux, it finds the processes that have left the group, as `setsid` and
+/// `signal_run SIGNAL RUN GROUP` signals the processes of a run. On Linux, it finds those that have left the group, as `setsid` and
 /// `timeout` do. They may fork meanwhile, so the search is repeated.
-const KILL_SCRIPT: &str = r#"trap '' TERM
-read _
-for _ in 1 2 3 4 5; do
-    found=$(grep -lsxzF -e "$0" /proc/[0-9]*/environ)
-    [ -n "$found" ] || break
-    for file in $found; do
-        file=${file#/proc/}
-        kill -9 "${file%/environ}"
+const SIGNAL_FUNCTION: &str = r#"signal_run() {
+    for _ in 1 2 3 4 5; do
+        found=$(grep -lsxzF -e "SEEDBED_RUN=$2" /proc/[0-9]*/environ)
+        [ -n "$found" ] || break
+        for file in $found; do
+            file=${file#/proc/}
+            kill "-$1" "${file%/environ}"
+        done
     done
-done
-kill -9 0"#;
+    kill "-$1" "-$3"
+}"#;
+
+/// `$0` is the name of the run. If the node dies, the system sends SIGHUP to a group with suspended processes.
+const KILL_SCRIPT: &str = r#"trap '' HUP TERM
+read _
+signal_run KILL "$0" $$"#;
 
 /// If the node has died without a word, the other guardian needs a moment to end the program, and this one must limit the
 /// command's time itself: `$0` has the seconds. A service manager may send SIGTERM to all processes of the node. `$1` is
@@ -52,7 +57,7 @@ pub(super) struct GroupGuardian(Child);
 
 impl GroupGuardian {
     pub(super) fn start(run: &str, lock: &File) -> io::Result<Self> {
-        shell(KILL_SCRIPT, lock)?.arg(format!("{RUN_VARIABLE}={run}")).spawn().map(Self)
+        shell(KILL_SCRIPT).stdout(lock.try_clone()?).arg(run).spawn().map(Self)
     }
 
     /// Lets a command start in the group.
@@ -93,9 +98,10 @@ impl CleanupGuardian {
         lock: &File,
         prepare: impl FnOnce(&mut Command),
     ) -> io::Result<Self> {
-        let mut command = shell(CLEANUP_SCRIPT, lock)?;
+        let mut command = shell(CLEANUP_SCRIPT);
         prepare(
             command
+                .stdout(lock.try_clone()?)
                 .arg(time.as_millis().div_ceil(1_000).to_string())
                 .arg(record)
                 .arg(&cleanup.executable)
@@ -119,11 +125,12 @@ impl CleanupGuardian {
     }
 }
 
-fn shell(script: &str, lock: &File) -> io::Result<Command> {
+/// A shell that knows `signal_run`, and whose standard input is a pipe from the node.
+pub(super) fn shell(script: &str) -> Command {
     let mut command = Command::new("/bin/sh");
-    command.args(["-c", script]).env_clear().env("PATH", PATH);
-    command.stdin(Stdio::piped()).stdout(lock.try_clone()?).stderr(Stdio::null());
+    command.args(["-c", &format!("{SIGNAL_FUNCTION}\n{script}")]).env_clear().env("PATH", PATH);
+    command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
     // In a group of its own, it gets no Ctrl-C from the node's terminal.
     command.process_group(0);
-    Ok(command)
+    command
 }

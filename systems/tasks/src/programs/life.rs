@@ -15,6 +15,7 @@ use super::LOOK;
 use super::cleanup::Cleanup;
 use super::folders::{LOCK, WORK, make_private};
 use super::guardian::GroupGuardian;
+use super::watchdog::PERMITS;
 
 /// An empty file, from an orderly stop until the next start.
 const STOPPED: &str = "stopped";
@@ -92,6 +93,8 @@ pub(super) fn recall(parameters: &mut Parameters, root: &Path) {
 /// Kills what is left of earlier runs, and makes up for their cleanups. The hub takes a registration as proof that they are over.
 pub(super) fn recover(root: &Path, listed_grace: seedbed_contract::Duration, log: &dyn Fn(&str)) {
     let _ = fs::remove_file(root.join(STOPPED));
+    // The numbers of their process groups may belong to others by now.
+    let _ = fs::remove_dir_all(root.join(PERMITS));
     let earlier: Vec<_> = fs::read_dir(root.join(WORK)).into_iter().flatten().flatten().collect();
     let grace = Cleanup::due(root).iter().map(|(_, cleanup)| cleanup.grace).max();
     if earlier.is_empty() && grace.is_none() {

@@ -2,7 +2,8 @@
 //!
 //! In a cloud, any member can send an assignment. So the worker trusts nothing in a call: it checks the name, every value and the
 //! limits itself. `template` makes the command, `process` runs it, `guardian` ends what is left of it, and `folders` keeps its logs.
-//! `cleanup` records what must follow a run, and `life` looks after the runs when the node stops and starts.
+//! `watchdog` suspends a run that has no permit, `cleanup` records what must follow a run, and `life` looks after the runs when the node
+//! stops and starts.
 
 mod cleanup;
 mod folders;
@@ -15,6 +16,7 @@ mod template;
 #[cfg(test)]
 mod tests;
 mod values;
+mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -40,11 +42,14 @@ use folders::Folders;
 pub(crate) use folders::log_path;
 use process::{Ending, Launch};
 use template::{Blanks, Template};
+use watchdog::Watchdog;
 
 /// The value that numbers the tasks of an array. A command need not use it.
 pub(crate) const INDEX: &str = "index";
 /// What a job may take beyond the times of its program, for starting it and for removing its folder.
 const SPARE: Duration = Duration::from_secs(600);
+/// A run can be suspended for as long as the hubs are away, so the host must not end its job. This is 34 years.
+const SUSPENSION_MAX: Duration = Duration::from_secs(1 << 30);
 /// Between two looks at a cancelled run.
 const LOOK: std::time::Duration = std::time::Duration::from_millis(5);
 
@@ -118,7 +123,10 @@ fn tags(list: &ProgramList) -> Vec<String> {
 fn job_needs(parameters: &Parameters, list: &ProgramList) -> JobNeeds {
     let cores = parameters.worker.iter().map(|worker| worker.cores_to.unwrap_or(worker.cores)).max();
     // One `grace` until SIGKILL, and one for the cleanup.
-    let longest = list.program.values().map(|program| program.time + program.grace * 2).max();
+    let time_of = |program: &Program| {
+        if program.idempotent { program.time + program.grace * 2 } else { SUSPENSION_MAX }
+    };
+    let longest = list.program.values().map(time_of).max();
     JobNeeds {
         // On each core, a revoked program may still be ending while the next job runs, or waits for it. A hub adds its reference run.
         running: 2 * cores.unwrap_or_default() as usize + 1,
@@ -131,6 +139,7 @@ struct Programs {
     listed: BTreeMap<String, Listed>,
     node: NodeId,
     folders: Folders,
+    watchdog: Watchdog,
     running: Mutex<BTreeSet<CopyId>>,
 }
 
@@ -168,6 +177,7 @@ impl Programs {
             listed,
             node: local.node,
             folders: Folders::at(local.folder.clone()),
+            watchdog: Watchdog::of_runs_in(&local.folder),
             running: Mutex::default(),
         })
     }
@@ -235,12 +245,13 @@ impl Programs {
             temporary: &folders.temporary,
             lock: &lock,
             root: &self.folders.root,
+            watchdog: &self.watchdog,
             input: call.input.clone(),
             output_max: program.answer.then_some(output_max),
             time: program.time.min(job.call.limits().time),
             grace: program.grace,
         };
-        let ran = launch.run(&|| store.is_cancelled())?;
+        let ran = launch.run(store)?;
         self.folders.keep_log(&call.name, job.copy, &launch.log(&ran));
         match ran.ending {
             Ending::Exited(status) if status.success() && program.answer => Ok(ran.stdout),

@@ -17,12 +17,15 @@ use rustix::io::{Errno, retry_on_intr};
 use rustix::process::{
     Pid, Signal, WaitId, WaitIdOptions, getpgid, kill_process, kill_process_group, waitid,
 };
+use seedbed_contract::Store;
+use seedbed_transport::clock::since_boot;
 use serde::{Deserialize, Serialize};
 
 use super::Failure;
 use super::cleanup::{Cleanup, Pending};
 use super::guardian::{GroupGuardian, PATH, RUN_VARIABLE};
 use super::template::CommandLine;
+use super::watchdog::{Permit, Watchdog};
 
 /// A log keeps the last N bytes of a stream.
 const TAIL_MAX: usize = 64 << 10;
@@ -47,6 +50,7 @@ pub(super) struct Launch<'a> {
     pub(super) lock: &'a std::fs::File,
     /// The folder of all runs.
     pub(super) root: &'a Path,
+    pub(super) watchdog: &'a Watchdog,
     pub(super) input: Bytes,
     /// The limit of the standard output, if that is the answer.
     pub(super) output_max: Option<usize>,
@@ -109,12 +113,12 @@ impl fmt::Display for Ending {
 
 impl Launch<'_> {
     /// Runs the program, and then its cleanup command.
-    pub(super) fn run(&self, is_cancelled: &dyn Fn() -> bool) -> Result<Ran, Failure> {
+    pub(super) fn run(&self, job: &dyn Store) -> Result<Ran, Failure> {
         let cleanup =
             self.cleanup.clone().map(|command| Cleanup { command, place: self.place(), grace: self.grace });
         let pending = cleanup.map(|cleanup| cleanup.record(self.root, self.run, self.lock));
         let pending = pending.transpose().map_err(not_started)?;
-        let ran = self.run_program(is_cancelled);
+        let ran = self.run_program(job);
         let failed_cleanup = pending.and_then(Pending::run);
         Ok(Ran { failed_cleanup, ..ran? })
     }
@@ -135,26 +139,50 @@ impl Launch<'_> {
         Place { folder: self.folder.into(), temporary: self.temporary.into(), env: self.env.clone() }
     }
 
-    fn run_program(&self, is_cancelled: &dyn Fn() -> bool) -> Result<Ran, Failure> {
+    fn run_program(&self, job: &dyn Store) -> Result<Ran, Failure> {
         let guardian = GroupGuardian::start(self.run, self.lock).map_err(not_started)?;
         let mut command = Command::new(&self.command.executable);
         self.place().prepare(command.args(&self.command.arguments));
         command.env(RUN_VARIABLE, self.run).stdout(Stdio::piped()).stderr(Stdio::piped());
         command.stdin(if self.input.is_empty() { Stdio::null() } else { Stdio::piped() });
         guardian.adopt(&mut command);
+        let permit = self.watchdog.watch(self.run, guardian.group(), job).map_err(not_started)?;
+        // This comes last before the start, because the node may have been frozen since it got the permit.
+        while let Some(permit) = permit.as_ref().filter(|permit| permit.has_ended()) {
+            if job.is_cancelled() {
+                return Ok(Ran {
+                    ending: Ending::Cancelled,
+                    stdout: Vec::new(),
+                    stderr: Vec::new(),
+                    failed_cleanup: None,
+                });
+            }
+            thread::sleep(LOOK);
+            permit.renew();
+        }
         let mut program = Program(start_with_huge_pages(&mut command).map_err(not_started)?);
         let mut watch = Watch::start(&mut program.0, self).map_err(not_watched)?;
 
-        let interruption = self.supervise(Pid::from_child(&program.0), &mut watch, is_cancelled);
+        let interruption = self.supervise(Pid::from_child(&program.0), &mut watch, permit.as_ref(), job);
+        let is_suspended = || permit.as_ref().is_some_and(Permit::has_ended);
+        // A suspended run gets no time to end: its task may be another run's by now.
+        let is_given_up = || is_suspended() && job.is_cancelled();
+        let grace = RunTime::of(self.grace, permit.as_ref());
         if interruption.is_some() {
-            program.ask_to_end(guardian.group());
-            watch.wait(self.grace.into(), |watch| watch.has_exited && watch.are_pipes_closed());
+            if !is_given_up() {
+                program.ask_to_end(guardian.group());
+            }
+            grace.wait(&mut watch, |watch| watch.has_exited && watch.are_pipes_closed() || is_given_up());
         } else {
             if self.output_max.is_some() {
                 // A child, such as the end of a pipeline, may still write a part of the answer.
-                watch.wait(self.grace.into(), |watch| !watch.is_stdout_open || watch.has_overflowed);
+                grace
+                    .wait(&mut watch, |watch| !watch.is_stdout_open || watch.has_overflowed || is_given_up());
             }
             watch.wait(PIPES_LINGER, Watch::are_pipes_closed);
+        }
+        if let Some(permit) = permit.filter(Permit::has_ended) {
+            permit.kill_run();
         }
         let status = program.end(&mut watch).map_err(not_watched)?;
         // The search costs more than a short program does, so it is left out after an orderly success.
@@ -174,21 +202,50 @@ impl Launch<'_> {
     }
 
     /// Waits until the program exits, or must be ended. Returns the reason for the latter.
-    fn supervise(&self, program: Pid, watch: &mut Watch, is_cancelled: &dyn Fn() -> bool) -> Option<Ending> {
-        let end = Instant::now() + Duration::from(self.time);
-        loop {
-            let left = end.saturating_duration_since(Instant::now());
-            watch.wait(left.min(LOOK), |watch| watch.has_exited || watch.has_overflowed);
-            if watch.has_exited {
-                return None;
-            } else if watch.has_overflowed {
-                return self.output_max.map(Ending::TooMuchOutput);
-            } else if is_cancelled() {
-                return Some(Ending::Cancelled);
-            } else if left.is_zero() {
-                // If the node was paused, the news of an exit in time may not have arrived yet.
-                return if has_exited(program) { None } else { Some(Ending::OutOfTime(self.time)) };
-            }
+    fn supervise(
+        &self,
+        program: Pid,
+        watch: &mut Watch,
+        permit: Option<&Permit<'_>>,
+        job: &dyn Store,
+    ) -> Option<Ending> {
+        RunTime::of(self.time, permit)
+            .wait(watch, |watch| watch.has_exited || watch.has_overflowed || job.is_cancelled());
+        if watch.has_exited {
+            None
+        } else if watch.has_overflowed {
+            self.output_max.map(Ending::TooMuchOutput)
+        } else if job.is_cancelled() {
+            Some(Ending::Cancelled)
+        } else {
+            // If the node was paused, the news of an exit in time may not have arrived yet.
+            (!has_exited(program)).then_some(Ending::OutOfTime(self.time))
+        }
+    }
+}
+
+/// A limit of a run's time, which does not pass while the run is suspended.
+struct RunTime<'a> {
+    left: Duration,
+    permit: Option<&'a Permit<'a>>,
+}
+
+impl<'a> RunTime<'a> {
+    fn of(limit: seedbed_contract::Duration, permit: Option<&'a Permit<'a>>) -> Self {
+        Self { left: limit.into(), permit }
+    }
+
+    /// Renews the permit until the condition holds, or the time is over.
+    fn wait(mut self, watch: &mut Watch, holds: impl Fn(&Watch) -> bool) {
+        let mut last = (Instant::now(), since_boot());
+        while !holds(watch) && !self.left.is_zero() {
+            watch.wait(self.left.min(LOOK), &holds);
+            let now = (Instant::now(), since_boot());
+            // The renewal comes afterwards, so that a long pause of the node counts only as far as the old permit lasted.
+            let permitted = self.permit.map_or(u64::MAX, |permit| permit.until().saturating_sub(last.1));
+            self.left = self.left.saturating_sub((now.0 - last.0).min(Duration::from_nanos(permitted)));
+            last = now;
+            self.permit.inspect(|permit| permit.renew());
         }
     }
 }

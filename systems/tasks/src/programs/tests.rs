@@ -1,5 +1,8 @@
 //! A worker's programs, run as real processes.
 
+#[cfg(target_os = "linux")]
+mod suspensions;
+
 use std::fs;
 use std::sync::Arc;
 

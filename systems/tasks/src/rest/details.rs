@@ -84,7 +84,7 @@ pub(super) async fn tasks(
 fn is_behind(hub: &Hub, status: &TaskStatus) -> bool {
     match hub.stage(status.task) {
         Some(stage) => status.stage.is_final() && !stage.is_final(),
-        None => status.task.0 >= hub.submitted(),
+        None => status.task >= hub.next_task(),
     }
 }
 

@@ -346,11 +346,17 @@ pub(super) async fn summary(State(api): State<ApiState<Cluster>>) -> Answer {
     match api.ask(Command::Summary).await? {
         Reply::Summary(summary) => {
             let mut told = answers::summary(&summary);
-            let forgotten = api.inspect(|node| {
-                node.hub().map(|node| node.hub().submitted().saturating_sub(node.hub().remembered()))
+            let missing = api.inspect(|node| {
+                let hub = node.hub()?.hub();
+                let skipped: Vec<_> = hub.skipped_numbers().iter().map(|gap| [gap.start, gap.end]).collect();
+                Some((hub.submitted().saturating_sub(hub.remembered()), skipped))
             });
-            if let Some(count @ 1..) = forgotten.await? {
-                told["forgotten"] = count.into();
+            let (forgotten, skipped) = missing.await?.unwrap_or_default();
+            if forgotten > 0 {
+                told["forgotten"] = forgotten.into();
+            }
+            if !skipped.is_empty() {
+                told["skipped"] = skipped.into();
             }
             Ok(rest::json(&told))
         }

@@ -307,7 +307,16 @@ pub(super) fn schemas() -> Schemas {
             "Summary",
             object(
                 counts.map(|name| (name, natural())),
-                [("forgotten", described(natural(), "The finished tasks beyond `remembered`, if any."))],
+                [
+                    ("forgotten", described(natural(), "The finished tasks beyond `remembered`, if any.")),
+                    (
+                        "skipped",
+                        described(
+                            list(list(natural())),
+                            "For each restore, the first number of a task that it has skipped, and the next one that it has not.",
+                        ),
+                    ),
+                ],
             ),
         ),
     ])

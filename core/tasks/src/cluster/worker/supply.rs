@@ -148,6 +148,7 @@ impl Worker {
     ) {
         self.begin_step();
         match signal {
+            _ if signal.is_order() && !self.takes_orders_from(from, cx) => self.ask_who_leads(from, cx),
             Message::Data(cargo) => {
                 self.supply.is_unpaced = !is_paced;
                 self.receive(cargo.piece, cx);

@@ -21,7 +21,7 @@ impl ClusterProbe {
                 (ended.validated + ended.failed + ended.cancelled, "no task has ended")
             }
             "nothing-acknowledged-is-lost" => {
-                (self.acknowledged + self.told.len() as u64, "no task was acknowledged")
+                (self.acknowledged_count + self.told.len() as u64, "no task was acknowledged")
             }
             ONE_RUN_AT_A_TIME => {
                 (self.overlaps.begun, "no worker has begun a program that may run only once")

@@ -7,12 +7,12 @@ mod failures;
 mod heartbeat_waits;
 mod jobs;
 mod machines;
-mod overlaps;
 mod overrides;
 mod policies;
 mod queues;
 mod roster;
 mod round_trips;
+mod runs;
 mod series;
 mod tables;
 mod tasks;
@@ -38,16 +38,17 @@ use bills::Bills;
 use failures::{Failures, Scene};
 use heartbeat_waits::HeartbeatWaits;
 use machines::Machines;
-use overlaps::Overlaps;
 use policies::PolicyProbe;
 use roster::Roster;
 use round_trips::RoundTrips;
+use runs::overlaps::Overlaps;
+use runs::starts::Starts;
 use tasks::Tasks;
 use workflows::Workflows;
 
 pub(crate) use bills::Watts;
 pub(crate) use failures::NO_NEEDLESS_FAILURE;
-pub(crate) use overlaps::ONE_RUN_AT_A_TIME;
+pub(crate) use runs::overlaps::ONE_RUN_AT_A_TIME;
 pub(crate) use tables::{checks, directions, metrics, replaceable_metrics, splittable};
 
 /// Measures and checks a hub and its workers.
@@ -68,8 +69,9 @@ pub struct ClusterProbe {
     /// The hubs that have had a successor since their election. After a pause, such a hub still acts as the leader for a moment,
     /// and rightly lacks what its successor has decided.
     deposed: OrderedSet<NodeId>,
-    /// One more than the highest task number that was confirmed to a client.
-    acknowledged: u64,
+    /// The highest task number that was confirmed to a client.
+    acknowledged: Option<TaskId>,
+    acknowledged_count: u64,
     /// The current assignments: task, attempt and worker.
     assigned: OrderedSet<(TaskId, u32, Identity)>,
     /// The assignments of tasks that depend on others.
@@ -77,6 +79,7 @@ pub struct ClusterProbe {
     roster: Roster,
     failures: Failures,
     overlaps: Overlaps,
+    starts: Starts,
     round_trips: RoundTrips,
     heartbeat_waits: HeartbeatWaits,
     /// The copies that join the line of their worker, each with its task and the time at which it was first sent.
@@ -117,7 +120,8 @@ impl Probe<Cluster> for ClusterProbe {
             reported: OrderedSet::new(),
             elected: OrderedMap::new(),
             deposed: OrderedSet::new(),
-            acknowledged: 0,
+            acknowledged: None,
+            acknowledged_count: 0,
             assigned: OrderedSet::new(),
             dependent_assignments: 0,
             roster: Roster::new(
@@ -125,6 +129,7 @@ impl Probe<Cluster> for ClusterProbe {
             ),
             failures: Failures::default(),
             overlaps: Overlaps::default(),
+            starts: Starts::default(),
             round_trips: RoundTrips::default(),
             heartbeat_waits: HeartbeatWaits::default(),
             lined_up: OrderedMap::new(),
@@ -146,7 +151,12 @@ impl Probe<Cluster> for ClusterProbe {
         match what {
             Observation::Sent { from, to, message } => self.sent(from, to, message, view, findings),
             Observation::Notice { node, notice: &Notice::Began { copy } } => {
-                self.overlaps.began(copy);
+                if self.starts.note(node, copy) && !self.starts.may_hubs_have_forgotten(&self.config) {
+                    findings.violation("no-double-assignment", view.now(), || {
+                        format!("{node} begins copy {}, which it has begun or reported before", copy.0)
+                    });
+                }
+                self.overlaps.began(copy, view);
                 self.round_trips.began(node, copy, view.now());
                 if let Some((task, sent)) = self.lined_up.remove(&(node, copy)) {
                     let in_line =
@@ -163,7 +173,7 @@ impl Probe<Cluster> for ClusterProbe {
                     // A worker that stops in order ends its runs, whatever the hub thinks of their tasks.
                     let is_draining =
                         view.state(node).and_then(Cluster::worker).is_some_and(Worker::is_draining);
-                    self.overlaps.ended(copy, how, hub(&self.config, view).filter(|_| !is_draining));
+                    self.overlaps.ended(copy, how, hub(&self.config, view).filter(|_| !is_draining), view);
                 }
                 if how == How::Stopped
                     && !self.config.offers.is_time_shared
@@ -212,6 +222,7 @@ impl Probe<Cluster> for ClusterProbe {
                 self.tasks.submissions.senders.note(command, sender, view.now())
             }
             RunEvent::Stepped { node } => self.stepped(node, view, findings),
+            RunEvent::DiskReplaced { node } => self.starts.disk_replaced(node, &self.config),
             RunEvent::Paused { node } => self.machines.paused(node, view.now(), findings),
             RunEvent::Resumed { node } => {
                 utilisation.change(node, view.now(), findings, |cores| cores.resume(view.now()))
@@ -306,6 +317,9 @@ impl Probe<Cluster> for ClusterProbe {
 impl ClusterProbe {
     /// A worker draws its cores in its first step, and a hub may begin or cease to compute in any step.
     fn stepped(&mut self, node: NodeId, view: WorldView<'_>, findings: &mut Findings) {
+        if !self.overlaps.is_empty() {
+            self.overlaps.stepped(node, view);
+        }
         let is_counted = self.machines.utilisation.of(node).offered > 0;
         if is_counted && !self.config.has_pairs() {
             return;
@@ -349,6 +363,7 @@ impl ClusterProbe {
 
     fn stop_worker(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
         self.overlaps.worker_stopped(node);
+        self.starts.worker_stopped(node);
         for copy in self.machines.down(node, now, findings) {
             self.tasks.lost(copy, now, findings);
         }
@@ -367,12 +382,6 @@ impl ClusterProbe {
         let now = view.now();
         match message {
             Message::Unknown { worker } => self.failures.told_unknown(*worker, view),
-            Message::Heartbeat { worker, .. }
-                if !self.overlaps.is_empty()
-                    && hub(&self.config, view).is_some_and(|hub| hub.has_worker(*worker)) =>
-            {
-                self.overlaps.heard(from, now);
-            }
             Message::Taken { .. } => self.round_trips.result_confirmed(to, now),
             Message::Revoke { copies } => {
                 for copy in copies {
@@ -392,7 +401,10 @@ impl ClusterProbe {
             }
             Message::Results { results, .. } => {
                 let loss = view.chance_of_drop(from, to);
-                results.iter().for_each(|(copy, _)| self.heartbeat_waits.result_sent(*copy, loss, now));
+                for (copy, _) in results {
+                    self.heartbeat_waits.result_sent(*copy, loss, now);
+                    self.starts.note(from, *copy);
+                }
             }
             Message::Returned { task, .. } => self.tasks.submissions.returned(*task, to, now),
             _ => {}
@@ -408,7 +420,7 @@ impl ClusterProbe {
         findings: &mut Findings,
     ) {
         let copy = assignment.copy;
-        self.overlaps.sent(to, assignment, hub, now);
+        self.overlaps.sent(to, assignment, hub);
         let Some(task) = self.machines.sent(to, copy, hub) else { return };
         // A hub that stops may have assigned a task without reporting it. The next one sends the copy.
         if self.tasks.is_unassigned(task) && !hub.is_sent_ahead(copy) {
@@ -486,7 +498,7 @@ impl ClusterProbe {
     fn resumed(&mut self, hub: &Hub, view: WorldView<'_>, findings: &mut Findings) {
         let now = view.now();
         self.compare(hub, now, findings);
-        if self.config.parameters.durable && hub.submitted() < self.acknowledged {
+        if self.config.parameters.durable && self.acknowledged.is_some_and(|task| !hub.has_accepted(task)) {
             self.policies.note_lost_log();
         }
         // A hub reports only what is committed. So only one that keeps nothing on disk may take an end back.
@@ -578,7 +590,9 @@ impl ClusterProbe {
         };
         match reply {
             Reply::Submitted { first, count } => {
-                self.acknowledged = self.acknowledged.max(first.0 + u64::from(*count));
+                self.acknowledged_count += u64::from(*count);
+                self.acknowledged =
+                    self.acknowledged.max((first.0..first.0 + u64::from(*count)).next_back().map(TaskId));
             }
             Reply::Task(task) => tell(task.task, task.stage),
             Reply::Tasks { tasks, .. } => tasks.iter().for_each(|task| tell(task.task, task.stage)),
@@ -588,10 +602,13 @@ impl ClusterProbe {
 
     /// Compares the hub's state with the replies that clients received.
     fn compare(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
-        if hub.submitted() < self.acknowledged {
-            let (told, known) = (self.acknowledged, hub.submitted());
+        if let Some(task) = self.acknowledged.filter(|task| !hub.has_accepted(*task)) {
             findings.violation("nothing-acknowledged-is-lost", now, || {
-                format!("clients were told of {told} tasks, and the hub knows of {known}")
+                format!(
+                    "clients were told of task {}, and the hub knows of {} tasks",
+                    task.0,
+                    hub.submitted()
+                )
             });
         }
         let differs =
@@ -605,10 +622,10 @@ impl ClusterProbe {
 
     /// Drops what the hub does not know any more, so that each loss is reported once.
     fn start_again(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
-        self.tasks.start_again(hub, now, findings);
-        self.lined_up.retain(|_, (task, _)| task.0 < hub.submitted());
-        self.machines.forget_tasks(TaskId(hub.submitted()));
-        self.overlaps.forget_tasks(TaskId(hub.submitted()));
+        let first_lost = self.tasks.start_again(hub, now, findings);
+        self.lined_up.retain(|_, (task, _)| *task < first_lost);
+        self.machines.forget_tasks(first_lost);
+        self.overlaps.forget_tasks(first_lost);
         self.assigned.retain(|(task, attempts, worker)| {
             hub.task(*task).is_some_and(|it| it.attempts == *attempts) && hub.is_asked(*worker, *task)
         });

@@ -202,7 +202,7 @@ pub(crate) fn checks() -> Vec<Check> {
             "nothing-acknowledged-is-lost",
             "the hub knows every task, and every end of a task, that clients were told of",
         ),
-        check("no-double-assignment", "no worker gets a task twice in one attempt"),
+        check("no-double-assignment", "no worker gets a task twice in one attempt, or begins a copy again"),
         check(
             "dependencies-are-respected",
             "the hub assigns no task before all tasks that it depends on are validated",

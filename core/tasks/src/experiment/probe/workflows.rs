@@ -106,8 +106,9 @@ impl Workflows {
         now: Time,
         findings: &mut Findings,
     ) {
-        while self.seen < hub.submitted() {
-            let first = TaskId(self.seen);
+        while let first = hub.first_unskipped(TaskId(self.seen))
+            && first < hub.next_task()
+        {
             let count = u32::try_from(hub.end_of_job(first).0 - first.0).unwrap_or(u32::MAX);
             self.arrive(first, count, hub, records, now, findings);
         }
@@ -115,7 +116,7 @@ impl Workflows {
 
     /// Returns to the tasks that the hub has restored from its disk.
     pub(super) fn start_again(&mut self, hub: &Hub, roster: &Roster, now: Time, findings: &mut Findings) {
-        self.seen = self.seen.min(hub.submitted());
+        self.seen = self.seen.min(hub.next_task().0);
         self.under_way.retain(|first, workflow| {
             let ids = (*first..*first + workflow.tasks.len() as u64).map(TaskId);
             let is_open = |id: &TaskId| hub.stage(*id).is_some_and(|stage| !stage.is_final());

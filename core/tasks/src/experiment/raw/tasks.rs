@@ -258,13 +258,15 @@ impl Tasks {
 
     /// A hub begins to lead, and may know more or less than was reported.
     pub(super) fn catch_up(&mut self, hub: &Hub, now: Time, rows: &mut dyn Rows) {
-        for row in self.open.split_off(&TaskId(hub.submitted())).into_values() {
+        let first_lost = self.open.keys().copied().find(|id| !hub.has_accepted(*id));
+        for row in self.open.split_off(&first_lost.unwrap_or_else(|| hub.next_task())).into_values() {
             row.write(Some(now), "forgotten", None, rows);
         }
-        self.in_lines.retain(|_, (id, _)| id.0 < hub.submitted());
-        self.forgotten += self.next.saturating_sub(hub.submitted());
-        self.accept_unreported(hub.submitted(), hub, now, rows);
-        self.next = hub.submitted();
+        self.in_lines.retain(|_, (id, _)| hub.has_accepted(id.original()));
+        let next_task = hub.next_task().0;
+        self.forgotten += self.next.saturating_sub(next_task);
+        self.accept_unreported(next_task, hub, now, rows);
+        self.next = next_task;
         let stages: Vec<_> = self.open.keys().filter_map(|id| Some((*id, hub.stage(*id)?))).collect();
         for (id, stage) in stages {
             self.enter(id, stage, hub, now, rows);
@@ -276,7 +278,11 @@ impl Tasks {
     }
 
     fn accept_unreported(&mut self, until: u64, hub: &Hub, now: Time, rows: &mut dyn Rows) {
-        while self.next < until {
+        loop {
+            self.next = hub.first_unskipped(TaskId(self.next)).0;
+            if self.next >= until {
+                return;
+            }
             self.accept(self.next..hub.end_of_job(TaskId(self.next)).0.min(until), hub, now, rows);
         }
     }

@@ -11,7 +11,7 @@
 
 pub(super) mod catalogue;
 pub(crate) mod files;
-mod recomputation;
+pub(super) mod recomputation;
 pub(crate) mod reports;
 pub(crate) mod sources;
 pub(super) mod uploads;

@@ -17,7 +17,9 @@ use crate::hub::state::Task;
 use crate::hub::{CopyId, Hub, State, TaskFailure, TaskId, TaskStage, Transition};
 
 /// The number of low bits in a recomputation's id that hold the id of its original task. The high bits count the hub's recomputations.
-const ORIGINAL_TASK_ID_BITS: u32 = 40;
+pub(in crate::hub) const ORIGINAL_TASK_ID_BITS: u32 = 46;
+/// The count begins at 1 again after this value.
+const RECOMPUTATIONS_MAX: u64 = u64::MAX >> ORIGINAL_TASK_ID_BITS;
 const LOST_INPUT_REASON: &str = "its input was lost with the disks that held it";
 
 impl TaskId {
@@ -161,7 +163,7 @@ impl Transition<'_> {
         let state = &mut *self.state;
         let losses = &mut state.catalogue.losses;
         losses.count += 1;
-        let id = TaskId(losses.count << ORIGINAL_TASK_ID_BITS | of.0);
+        let id = TaskId(((losses.count - 1) % RECOMPUTATIONS_MAX + 1) << ORIGINAL_TASK_ID_BITS | of.0);
         losses.recomputations.insert(of, id);
 
         let original = &state.tasks[&of];

@@ -420,7 +420,7 @@ impl Transition<'_> {
         if let Some(task) = self.state.tasks.get_mut(&id) {
             task.copies.push(copy);
         }
-        self.record_overlapping_runs(id);
+        self.replace_orphaned_runs(id);
         self.unbind_from_worker(id, who);
         self.notify_assigned(id, who);
         self.apply_verdict(id);

@@ -4,7 +4,7 @@ use seedbed_contract::{Duration, Time};
 
 use crate::call::TIME_MAX;
 use crate::hub::state::incidents::AbsentWorker;
-use crate::hub::state::orphaned_runs::OrphanState;
+use crate::hub::state::orphaned_runs::{OrphanState, OrphanedRun};
 use crate::hub::state::workers::Worker;
 use crate::hub::state::{Alarm, CopyState, State, Task};
 use crate::hub::{Capacity, CopyId, Hub, Output, TaskId, Transition};
@@ -12,7 +12,7 @@ use crate::trust::{Identity, Validation};
 
 /// The grace period for a lost worker. A shorter disconnection must not repeat a native program, nor send all retries to a broken worker
 /// that stays connected. After this time, the lost worker may be gone for good.
-pub(super) const ABSENCE_GRACE: Duration = Duration::from_secs(45);
+pub(in crate::hub) const ABSENCE_GRACE: Duration = Duration::from_secs(45);
 
 impl Hub {
     /// Records the incarnation of a lost worker: the random number that it drew when it started.
@@ -141,15 +141,25 @@ impl Transition<'_> {
         }
         // A copy that spanned workers has given up their cores.
         let has_all_cores = assignment.needs.cores == task.spec.needs.cores;
-        if !(has_all_cores && task.stage.is_ready() && task.attempt == assignment.attempt) {
+        if state.strays.is_superseded(copy)
+            || !(has_all_cores && task.stage.is_ready() && task.attempt == assignment.attempt)
+        {
             assignment.slot = CopyState::Revoked;
+            if self.rules.relies_on_permits() {
+                // Its task has not waited for it, so it must stay suspended until it is killed.
+                state
+                    .strays
+                    .all_mut()
+                    .filter(|orphan| orphan.run.copy == copy)
+                    .for_each(OrphanedRun::supersede);
+            }
             self.set_orphan_state(copy, OrphanState::Connected);
             if !self.state.strays.must_run_to_end(copy) {
                 self.outputs.push(Output::Revoke { worker: who, copy });
             }
             return;
         }
-        // The copy gets a lease again even if another one has replaced it, because it is probably further along.
+        // Unless it is superseded, the copy gets a lease again even if another one has replaced it, because it is probably further along.
         assignment.slot = CopyState::Live;
         task.votes.resume(who);
         task.live += 1;

@@ -3,6 +3,7 @@
 use seedbed_contract::Time;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
+use super::absent_workers::ABSENCE_GRACE;
 use super::cascade::Cascade;
 use super::stage::{TaskFailure, TaskStage};
 use crate::call::TIME_MAX;
@@ -235,6 +236,11 @@ impl Transition<'_> {
         match alarm {
             Alarm::Lease(copy) => {
                 if self.state.copies.get(&copy)?.slot == CopyState::Live {
+                    if self.is_exclusive_run(copy) && self.rules.relies_on_permits() {
+                        // Only its worker knows for how long it was suspended. That worker is registered, and enforces the time limit.
+                        self.state.alarms.insert((self.state.now + ABSENCE_GRACE, alarm));
+                        return None;
+                    }
                     if self.is_exclusive_run(copy) {
                         // After an outage of the hub, the copy's result may only be late.
                         self.await_orphaned_run(copy);

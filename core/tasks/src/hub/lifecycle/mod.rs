@@ -1,7 +1,7 @@
 //! The lifecycles of tasks and workers, from submission or registration to their end.
 
 mod absent_holders;
-mod absent_workers;
+pub(super) mod absent_workers;
 pub(super) mod alarms;
 pub(super) mod cascade;
 mod exhausted_tasks;

@@ -1,8 +1,8 @@
-//! Orphaned runs: native programs that may still run without a lease. The hub tries to keep each task to one run at a time.
+//! Orphaned runs: native programs that may still run without a lease. The hub keeps each task to one run at a time.
 //!
 //! A lost worker may only be disconnected, while its programs go on. So their tasks wait until that worker reports or restarts, or until
-//! [`ABSENCE_GRACE`] is over. Only then does a second run begin. If the first one returns after that, neither is stopped, and the task ends
-//! when both have ended.
+//! [`ABSENCE_GRACE`] is over. By then, the run's permit has ended, and its worker has suspended it. If it returns before a second run is
+//! assigned, it continues. Otherwise it is superseded, and is killed. Before version 11 of the decisions, both runs go on to their end.
 //!
 //! The wait counts only time in which the hub could hear the worker. It begins anew after each outage of the hub: a new term, a stall, or a
 //! time without any registered worker.
@@ -45,7 +45,11 @@ impl Transition<'_> {
             .strays
             .all_mut()
             .find(|orphan| orphan.run.copy == copy)
-            .map(|orphan| orphan.state = state)
+            .map(|orphan| {
+                if orphan.state != OrphanState::Superseded {
+                    orphan.state = state;
+                }
+            })
             .is_some()
     }
 
@@ -90,9 +94,13 @@ impl Transition<'_> {
         }
     }
 
-    /// Records that a task's orphaned runs may overlap with the run that it has just been given.
-    pub(in crate::hub) fn record_overlapping_runs(&mut self, id: TaskId) {
+    /// Records that the run which a task has just been given replaces its orphaned runs.
+    pub(in crate::hub) fn replace_orphaned_runs(&mut self, id: TaskId) {
         let strays = &mut self.state.strays;
+        if self.rules.relies_on_permits() {
+            debug_assert!(strays.blocking_runs(id).next().is_none(), "{id:?} starts while a run may act");
+            return strays.by_task.get_mut(&id).into_iter().flatten().for_each(OrphanedRun::supersede);
+        }
         for orphan in strays.by_task.get_mut(&id).into_iter().flatten() {
             // If this run were stopped on its return, it could remove what the new run has written.
             orphan.is_cancelled = false;
@@ -146,7 +154,7 @@ impl Transition<'_> {
         let state = &mut *self.state;
         let ends = state.strays.by_task.values().flatten().filter_map(|orphan| match orphan.state {
             OrphanState::Awaited { since } => Some(since + wait),
-            OrphanState::Unconfirmed | OrphanState::Connected => None,
+            OrphanState::Unconfirmed | OrphanState::Connected | OrphanState::Superseded => None,
         });
         // The first worker restarts all waits, so until then the log may stay idle.
         let next = ends

@@ -85,6 +85,10 @@ impl Transition<'_> {
             Verdict::Ask(_) | Verdict::Fail(_) if self.state.strays.blocking_runs(id).next().is_some() => {
                 self.set_wanted_copies(id, 0)
             }
+            Verdict::Ask(_) if let Some(until) = self.state.wait_after_restore(id, task) => {
+                self.state.alarms.insert((until, Alarm::Review(id)));
+                self.set_wanted_copies(id, 0);
+            }
             // The other run may still change the files that dependent tasks and the user will read.
             Verdict::Accept(_) if self.awaits_other_run(id, task) => self.set_wanted_copies(id, 0),
             Verdict::Ask(_) | Verdict::Fail(_) if self.state.has_program_failed(id, task) => {
@@ -323,7 +327,12 @@ impl Transition<'_> {
         self.start_if_sent_ahead(copy);
         let is_answer = matches!(outcome, CopyOutcome::Answered(_));
         self.notify_result(copy, if is_answer { Outcome::Answered } else { Outcome::Failed });
+        let is_superseded = self.state.strays.is_superseded(copy);
         let assignment = self.remove_copy(copy)?;
+        if is_superseded {
+            // It may have succeeded just before its suspension, but the files are now those of a later run.
+            return None;
+        }
         if let Some(right) = &assignment.right {
             self.on_spot_check_result(worker, right, outcome);
             return None;

@@ -109,7 +109,7 @@ impl Hub {
         let copies = task.copies.iter().filter_map(|copy| state.copies.get(copy));
         Some(TaskDetails {
             workers: copies.filter(|it| it.slot == CopyState::Live).map(|it| it.worker).collect(),
-            warning: state.overlapping_runs_warning(id, task),
+            warning: state.overlapping_runs_warning(id, task, &self.rules),
             call: Arc::clone(&task.spec.call),
             run: state.trails.get(&id).and_then(|trail| trail.last_run),
             rerun: state.rerun_chain(id).skip(1).last(),

@@ -48,7 +48,7 @@ impl Hub {
         let open = state.open as usize;
         let ended: u64 = state.ended.iter().sum();
         debug_assert_eq!(
-            state.next_task + state.catalogue.losses.recomputations.len() as u64,
+            state.accepted_tasks() + state.catalogue.losses.recomputations.len() as u64,
             u64::from(state.open) + ended,
             "each task is open or has ended once"
         );

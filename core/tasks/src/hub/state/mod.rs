@@ -12,6 +12,7 @@ pub(super) mod orphaned_runs;
 mod packed_tasks;
 pub(super) mod pages;
 pub(super) mod profile;
+pub(super) mod restores;
 pub(super) mod tasks;
 pub(super) mod timing;
 pub(super) mod view;
@@ -42,6 +43,7 @@ use incidents::WorkerIncidents;
 use jobs::Jobs;
 use orphaned_runs::OrphanedRuns;
 use profile::ProfileState;
+use restores::Restores;
 use tasks::Tasks;
 use timing::Timing;
 use workers::Workers;
@@ -100,6 +102,8 @@ pub struct State {
     pub(super) shutdowns: OrderedMap<TaskId, u32>,
     #[serde(skip)]
     pub(super) catalogue: DataCatalogue,
+    #[serde(skip)]
+    pub(super) restores: Restores,
 }
 
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
@@ -294,6 +298,7 @@ impl State {
             ahead: SentAhead::default(),
             shutdowns: OrderedMap::new(),
             catalogue: DataCatalogue::default(),
+            restores: Restores::default(),
         }
     }
 

@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 use super::attempt_history::Run;
 use super::wait_reasons::worker_names;
 use super::{CopyState, State, Task};
-use crate::hub::{CopyId, Hub, TaskId};
+use crate::hub::{CopyId, Hub, Rules, TaskId};
 use crate::trust::Identity;
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct OrphanedRuns {
     /// The orphaned runs by their task, or by the latest task that runs it again. No list is empty.
     pub(in crate::hub) by_task: OrderedMap<TaskId, Vec<OrphanedRun>>,
-    /// The runs that were unconfirmed when their task was started again.
+    /// Before version 11 of the decisions: the runs that were unconfirmed when their task was started again.
     pub(in crate::hub) overlapped: OrderedMap<TaskId, Vec<Run>>,
     /// The time of the next check of orphaned runs. At most one [`Alarm::Strays`](super::Alarm::Strays) is set.
     pub(in crate::hub) looks_at: Option<Time>,
@@ -27,7 +27,7 @@ pub(in crate::hub) struct OrphanedRuns {
 pub(in crate::hub) struct OrphanedRun {
     pub(in crate::hub) run: Run,
     pub(in crate::hub) state: OrphanState,
-    /// Whether the run was cancelled. Only then is it stopped, because a killed program may remove or truncate the files of another run.
+    /// Whether the run was cancelled or superseded. Only then is it stopped, because a killed program may remove or truncate the files of another run.
     pub(in crate::hub) is_cancelled: bool,
 }
 
@@ -39,6 +39,21 @@ pub(in crate::hub) enum OrphanState {
     Unconfirmed,
     /// The run's worker is registered, and will report its end. The task waits for that.
     Connected,
+    /// The run is suspended, and has lost its task. It never gets a permit again.
+    Superseded,
+}
+
+impl OrphanedRun {
+    fn is_awaited(&self) -> bool {
+        matches!(self.state, OrphanState::Awaited { .. } | OrphanState::Connected)
+    }
+
+    /// Gives up the run for good, unless its task still waits for it.
+    pub(in crate::hub) fn supersede(&mut self) {
+        if !self.is_awaited() {
+            (self.state, self.is_cancelled) = (OrphanState::Superseded, true);
+        }
+    }
 }
 
 impl OrphanedRuns {
@@ -51,7 +66,15 @@ impl OrphanedRuns {
     }
 
     pub(in crate::hub) fn blocking_runs(&self, id: TaskId) -> impl Iterator<Item = Run> {
-        self.of_task(id).filter(|stray| stray.state != OrphanState::Unconfirmed).map(|stray| stray.run)
+        self.of_task(id).filter(|stray| stray.is_awaited()).map(|stray| stray.run)
+    }
+
+    fn state_of(&self, copy: CopyId) -> Option<OrphanState> {
+        self.by_task.values().flatten().find(|stray| stray.run.copy == copy).map(|stray| stray.state)
+    }
+
+    pub(in crate::hub) fn is_superseded(&self, copy: CopyId) -> bool {
+        self.state_of(copy) == Some(OrphanState::Superseded)
     }
 
     /// Removes the matching runs, which have ended or hold a lease again. Returns their tasks.
@@ -91,7 +114,7 @@ impl State {
             || self.strays.of_task(id).any(|stray| stray.state == OrphanState::Connected)
     }
 
-    pub(super) fn overlapping_runs_warning(&self, id: TaskId, task: &Task) -> Option<String> {
+    pub(super) fn overlapping_runs_warning(&self, id: TaskId, task: &Task, rules: &Rules) -> Option<String> {
         let overlapped = self.strays.overlapped.get(&id).into_iter().flatten().map(|run| run.worker);
         let overlap = worker_names(overlapped).map(|workers| {
             format!("it was started again while {workers} was away, so its runs may overlap: check its files")
@@ -100,6 +123,7 @@ impl State {
         let (connected, silent): (Vec<&OrphanedRun>, Vec<&OrphanedRun>) = self
             .strays
             .of_task(id)
+            .filter(|stray| stray.is_awaited() || !rules.relies_on_permits())
             .filter(|stray| task.stage.is_final() || stray.state == OrphanState::Unconfirmed)
             .partition(|stray| stray.state == OrphanState::Connected);
         let unconfirmed = worker_names(silent.iter().map(|stray| stray.run.worker))
@@ -119,6 +143,23 @@ impl Hub {
         self.rules.tracks_orphaned_runs()
             && (copies.any(|copy| self.state.has_side_effects(*copy))
                 || self.state.strays.by_task.values().flatten().any(|stray| stray.run.worker == who))
+    }
+
+    /// Whether a registered worker may start a copy. If the hub gives the copy up later, it waits for the end of this permit.
+    pub(crate) fn permits_start(&self, who: Identity, copy: CopyId) -> bool {
+        self.is_current(copy) && self.permits_run(who, copy)
+    }
+
+    /// Whether a registered worker may go on with a copy that it has started, if only to end it.
+    pub(crate) fn permits_run(&self, who: Identity, copy: CopyId) -> bool {
+        let state = &self.state;
+        let Some(assignment) = state.assignment(copy).filter(|it| it.worker == who) else { return false };
+        let task = state.tasks.get_open(&assignment.task);
+        task.is_none_or(|task| state.wait_after_restore(assignment.task, task).is_none())
+            && state
+                .strays
+                .state_of(copy)
+                .map_or_else(|| self.is_current(copy), |it| it == OrphanState::Connected)
     }
 
     /// Whether a worker must be left to finish a copy whose result the hub no longer needs.

@@ -15,6 +15,7 @@ use super::history::{Submissions, TaskHistory};
 use super::incidents::WorkerIncidents;
 use super::jobs::Jobs;
 use super::orphaned_runs::OrphanedRuns;
+use super::restores::Restores;
 use super::tasks::Tasks;
 use super::timing::Timing;
 use super::{Alarm, Assignment, State, Task};
@@ -189,7 +190,11 @@ impl Hub {
                 bytes = postcard::serialize_with_flavor(&self.state.ahead, bytes)?;
             }
             if self.rules.counts_shutdowns() {
-                postcard::serialize_with_flavor(&(&self.state.shutdowns, &self.state.catalogue.losses), bytes)
+                let (shutdowns, losses) = (&self.state.shutdowns, &self.state.catalogue.losses);
+                bytes = postcard::serialize_with_flavor(&(shutdowns, losses), bytes)?;
+            }
+            if self.rules.tracks_restores() {
+                postcard::serialize_with_flavor(&self.state.restores, bytes)
             } else {
                 Ok(bytes)
             }
@@ -294,6 +299,9 @@ impl HubLoader {
             ((state.shutdowns, state.catalogue.losses), policies) =
                 postcard::take_from_bytes(policies).ok()?;
         }
+        if rules.tracks_restores() {
+            (state.restores, policies) = postcard::take_from_bytes(policies).ok()?;
+        }
         let mut hub = Hub::resume(rules.into(), state);
         hub.load_policies(policies)?;
         Some((hub, more))
@@ -333,6 +341,7 @@ impl State {
             ahead: SentAhead::default(),
             shutdowns: OrderedMap::new(),
             catalogue: DataCatalogue::default(),
+            restores: Restores::default(),
         }
     }
 }

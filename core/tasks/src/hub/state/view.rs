@@ -134,8 +134,8 @@ impl Hub {
 
     /// The number of tasks ever accepted from users.
     #[must_use]
-    pub const fn submitted(&self) -> u64 {
-        self.state.next_task
+    pub fn submitted(&self) -> u64 {
+        self.state.accepted_tasks()
     }
 
     /// The numbers of finished tasks.

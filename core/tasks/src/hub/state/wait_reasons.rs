@@ -37,6 +37,9 @@ impl State {
                     if is_away { "its run at a worker that is away:" } else { "the end of its run on" };
                 Some(Wait { what: format!("{what} {workers}{}", error_suffix(task)), is_blocked: is_away })
             }
+            TaskStage::Queued if self.wait_after_restore(id, task).is_some() => {
+                unblocked("the end of any run that began after the backup".into())
+            }
             TaskStage::Queued if self.has_program_failed(id, task) => {
                 let workers = worker_names(self.lost_workers_running(task).map(|(who, _)| who))?;
                 unblocked(format!("its run at a worker that is away: {workers}{}", error_suffix(task)))

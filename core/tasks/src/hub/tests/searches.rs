@@ -88,7 +88,7 @@ fn logged_decisions_from_6_on_stay_when_a_term_opens_with_earlier_ones() {
         &latest,
         &latest.as_compatible(),
     ];
-    assert_eq!(logged.map(&mut decisions_after), [4, 5, 4, 10, 10]);
+    assert_eq!(logged.map(&mut decisions_after), [4, 5, 4, 11, 11]);
 }
 
 #[test]

@@ -22,6 +22,10 @@ impl Bench {
         self.hub.task_details(TaskId(task)).unwrap().warning.unwrap_or_default()
     }
 
+    fn is_permitted(&self, worker: u64, task: u64) -> bool {
+        self.hub.permits_run(Identity(worker), self.copy(worker, task).unwrap())
+    }
+
     fn cancel(&mut self, task: u64) {
         self.apply(Event::Cancel { command: CommandId(2), user: UserId(0), task: TaskId(task) });
     }
@@ -63,49 +67,71 @@ fn neither_a_restarted_worker_nor_an_idempotent_program_is_waited_for() {
 }
 
 #[test]
-fn after_a_long_cut_the_task_waits_for_both_runs() {
-    for (first, second) in [(1, 2), (2, 1)] {
-        let mut bench = Bench::with_a_lost_run(0);
-        bench.assert_second_run_begins_after(WAIT);
-        assert!(bench.warning(0).contains("its run on n1 is unconfirmed"));
-        bench.reconnect(1);
-        bench.answer(first, 0, "done");
-        assert_eq!(bench.stage(0), TaskStage::Running);
-        bench.outcome(bench.copy(second, 0).unwrap(), exit_code());
-        assert!(bench.is_valid(0) && bench.revocations() == 0);
-        assert!(bench.warning(0).contains("overlap") && !bench.warning(0).contains("unconfirmed"));
-    }
+fn a_run_that_nobody_has_replaced_continues_however_long_it_was_away() {
+    let mut bench = Bench::farm(&deployed(), 1);
+    bench.array(1, 0);
+    bench.cut_off(1);
+    bench.pass(MINUTE * 600);
+    assert!(!bench.is_permitted(1, 0));
+    bench.reconnect(1);
+    assert!(bench.is_permitted(1, 0));
+    assert_eq!((bench.drain(|_| None), bench.revocations()), (vec![(1, 0)], 0));
 }
 
 #[test]
-fn a_run_that_returns_after_the_end_of_its_task_is_not_stopped() {
+fn a_replaced_run_is_revoked_and_never_gets_a_permit_again() {
     let mut bench = Bench::with_a_lost_run(0);
-    bench.pass(WAIT);
-    bench.answer(2, 0, "done");
-    assert!(bench.is_valid(0) && bench.warning(0).contains("unconfirmed"));
-    let copy = bench.copy(1, 0).unwrap();
-    for _ in 0..2 {
-        assert!(!bench.hub.is_copy_useless(copy));
+    bench.assert_second_run_begins_after(WAIT);
+    for revocations in 1..=2 {
         bench.reconnect(1);
-        assert!(bench.hub.must_run_to_end(copy) && bench.warning(0).ends_with("its run on n1 has not ended"));
+        assert_eq!((bench.revocations(), bench.warning(0)), (revocations, String::new()));
+        assert!(!bench.is_permitted(1, 0) && bench.is_permitted(2, 0));
         bench.cut_off(1);
     }
-    bench.answer(1, 0, "done");
-    assert!(bench.warning(0).ends_with("check its files") && bench.revocations() == 0);
+    bench.answer(2, 0, "done");
+    assert!(bench.is_valid(0) && bench.warning(0).is_empty());
+    assert!(bench.hub.is_copy_useless(bench.copy(1, 0).unwrap()));
 }
 
 #[test]
-fn a_later_attempt_waits_for_the_run_of_an_earlier_one() {
-    let mut bench = Bench::with_a_lost_run(1);
+fn the_success_of_a_replaced_run_does_not_vouch_for_the_files_of_the_next() {
+    let mut bench = Bench::with_a_lost_run(0);
     bench.pass(WAIT);
+    bench.answer(1, 0, "done");
+    assert_eq!(bench.stage(0), TaskStage::Running);
     bench.outcome(bench.copy(2, 0).unwrap(), exit_code());
-    bench.pass(SECOND);
+    assert!(matches!(bench.stage(0), TaskStage::Failed(_)));
+}
+
+/// The logs of release 0.2.5 have such entries.
+#[test]
+fn before_permits_the_task_waits_for_both_runs() {
+    let mut bench = Bench::with(Arc::new(rules(&deployed(), Validation::None).for_protocol(9)));
+    bench.boot(1);
+    bench.array(1, 0);
+    bench.boot(2);
+    bench.cut_off(1);
+    bench.assert_second_run_begins_after(WAIT);
     bench.reconnect(1);
-    bench.answer(2, 0, "done");
-    assert_eq!(bench.wait(0), "the end of its run on n1; earlier, exited with code 1");
-    bench.answer(1, 0, "too late");
-    bench.pass(SECOND);
-    assert!(bench.is_valid(0) && bench.revocations() == 0);
+    bench.answer(1, 0, "done");
+    assert_eq!(bench.stage(0), TaskStage::Running);
+    bench.outcome(bench.copy(2, 0).unwrap(), exit_code());
+    assert!(bench.is_valid(0) && bench.revocations() == 0 && bench.warning(0).contains("overlap"));
+}
+
+#[test]
+fn after_a_restore_numbers_jump_and_older_programs_wait_for_forgotten_runs() {
+    let mut bench = Bench::farm(&deployed(), 1);
+    bench.array(2, 0);
+    bench.apply(Event::Restored { index: 1_800_000_000_000_000 });
+    bench.boot(2);
+    assert!(!bench.is_permitted(1, 0));
+    assert_eq!(bench.wait(1), "the end of any run that began after the backup");
+    bench.assert_second_run_begins_after(WAIT);
+    assert!(bench.is_permitted(1, 0));
+    bench.array(1, 0);
+    assert_eq!((bench.hub.submitted(), bench.hub.next_task()), (3, TaskId(18_000_000_000_001)));
+    assert_eq!(bench.reloaded().state(), bench.hub.state());
 }
 
 #[test]
@@ -131,12 +157,13 @@ fn the_wait_begins_anew_after_each_outage_of_the_hub() {
 }
 
 #[test]
-fn the_end_of_a_lease_leaves_time_for_the_result() {
+fn a_run_at_a_registered_worker_keeps_its_lease() {
     let mut bench = Bench::farm(&deployed(), 2);
     bench.array(1, 0);
     bench.at += TIME_MAX * 2;
     bench.apply(Event::Tick);
-    bench.assert_second_run_begins_after(WAIT);
+    bench.pass(MINUTE * 10);
+    assert!(bench.running() == [(1, 0)] && bench.is_permitted(1, 0));
 }
 
 #[test]
@@ -165,10 +192,10 @@ fn a_cancelled_task_runs_again_once_its_run_has_ended() {
     bench.cancel(0);
     bench.run_again([0]).unwrap();
     bench.assert_second_run_begins_after(WAIT);
-    assert!(bench.warning(1).contains("overlap"));
     let revocations = bench.revocations();
     bench.reconnect(1);
-    assert_eq!(bench.revocations(), revocations);
+    assert_eq!((bench.revocations(), bench.warning(1)), (revocations + 1, String::new()));
+    assert!(!bench.is_permitted(1, 0));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Measures the waiting times, response times and answers of tasks.
 
+mod numbered;
+
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Duration, Findings, NodeId, Stopwatch, Time};
 use smallvec::SmallVec;
@@ -9,6 +11,7 @@ use super::machines::CpuTime;
 use super::queues::Queues;
 use crate::cluster::hub_node::node;
 use crate::hub::{EndedTasks, Hub, TaskId, TaskStage, UserId};
+use numbered::Numbered;
 
 /// The events of a task.
 #[derive(Clone, Copy, Debug)]
@@ -53,7 +56,7 @@ struct Demand {
 /// All tasks of a run, by their numbers.
 #[derive(Clone, Debug)]
 pub(super) struct Tasks {
-    all: Vec<TaskRecord>,
+    all: Numbered<TaskRecord>,
     pub(super) submissions: Jobs,
     pub(super) queues: Queues,
     /// For `late_share` and its parts: the late tasks, and all whose deadlines are judged.
@@ -100,7 +103,7 @@ impl TaskRecord {
 impl Tasks {
     pub(super) fn new() -> Self {
         Self {
-            all: Vec::new(),
+            all: Numbered::new(),
             submissions: Jobs::default(),
             queues: Queues::default(),
             deadlines: OrderedMap::new(),
@@ -129,8 +132,10 @@ impl Tasks {
 
     /// Adds new tasks.
     pub(super) fn arrive(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
-        while (self.all.len() as u64) < hub.submitted() {
-            self.arrive_job(TaskId(self.all.len() as u64), hub, now, findings);
+        while let first = hub.first_unskipped(self.all.end())
+            && first < hub.next_task()
+        {
+            self.arrive_job(first, hub, now, findings);
         }
     }
 
@@ -147,46 +152,53 @@ impl Tasks {
             self.has_own_validation |= task.is_some_and(|it| it.spec.validation.is_some());
             let demand =
                 task.map(|it| Demand { user: it.user, work: it.spec.work, deadline: it.spec.deadline });
-            self.all.push(TaskRecord {
-                submitted,
-                arrived: now,
-                ready: None,
-                job,
-                demand,
-                has_begun: false,
-                has_ended: false,
-                fate: Fate::Open,
-                is_wrong: false,
-                is_measured: false,
-                copies: 0,
-            });
+            self.all.push(
+                id,
+                TaskRecord {
+                    submitted,
+                    arrived: now,
+                    ready: None,
+                    job,
+                    demand,
+                    has_begun: false,
+                    has_ended: false,
+                    fate: Fate::Open,
+                    is_wrong: false,
+                    is_measured: false,
+                    copies: 0,
+                },
+            );
             self.first = Some(self.first.map_or(submitted, |first| first.min(submitted)));
             self.response.begin(id, submitted, findings);
         }
     }
 
-    /// Returns to the tasks that the hub has restored from its disk.
-    pub(super) fn start_again(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
-        for forgotten in (hub.submitted()..self.all.len() as u64).map(TaskId) {
+    /// Returns to the tasks that the hub has restored from its disk. Gives the number from which it has lost them.
+    pub(super) fn start_again(&mut self, hub: &Hub, now: Time, findings: &mut Findings) -> TaskId {
+        let lost: Vec<TaskId> =
+            self.all.iter().map(|(id, _)| id).skip_while(|id| hub.has_accepted(*id)).collect();
+        let first_lost = lost.first().copied().unwrap_or_else(|| hub.next_task());
+        for forgotten in lost {
             if self.settle(forgotten, Fate::Unanswered, hub) {
                 self.give_up(forgotten, now, findings);
             }
         }
-        self.all.truncate(hub.submitted() as usize);
-        self.submissions.forget_tasks(TaskId(hub.submitted()));
-        for (id, task) in (0..).map(TaskId).zip(&mut self.all) {
+        self.all.truncate(first_lost);
+        self.submissions.forget_tasks(first_lost);
+        for (id, task) in self.all.iter_mut() {
             let Some(stage) = hub.stage(id) else { continue };
             task.has_ended &= stage.is_final();
             if stage.is_ready() && task.awaits_worker() {
                 self.wait.begin(id, now, findings);
             }
         }
+        first_lost
     }
 
     /// Whether there are several tasks, and all have the same user.
     pub(super) fn are_of_one_user(&self) -> bool {
-        let mut users = self.all.iter().filter_map(|task| Some(task.demand?.user));
-        self.all.len() > 1 && users.next().is_some_and(|first| users.all(|user| user == first))
+        let mut users = self.all.iter().filter_map(|(_, task)| Some(task.demand?.user));
+        self.all.iter().nth(1).is_some() && users.next().is_some_and(|first| users.all(|user| user == first))
     }
 
     /// Whether an answer was accepted that may be right or wrong.
@@ -196,31 +208,31 @@ impl Tasks {
 
     /// Whether the task is open, and no hub has reported a worker for it.
     pub(super) fn is_unassigned(&self, id: TaskId) -> bool {
-        self.all.get(id.0 as usize).is_some_and(|task| task.copies == 0 && task.fate == Fate::Open)
+        self.all.get(id).is_some_and(|task| task.copies == 0 && task.fate == Fate::Open)
     }
 
     /// A task that has ended, and that this hub takes for unfinished or has never seen.
     pub(super) fn reopened(&self, hub: &Hub) -> Option<TaskId> {
-        let mut ended = (0..).zip(&self.all).filter(|(_, task)| task.has_ended).map(|(nth, _)| TaskId(nth));
-        ended.find(|id| id.0 >= hub.submitted() || hub.stage(*id).is_some_and(|stage| !stage.is_final()))
+        let mut ended = self.all.iter().filter(|(_, task)| task.has_ended).map(|(id, _)| id);
+        ended.find(|id| !hub.has_accepted(*id) || hub.stage(*id).is_some_and(|stage| !stage.is_final()))
     }
 
     /// The tasks that have ended, although no hub has reported it.
     pub(super) fn unreported(&self, hub: &Hub) -> Vec<(TaskId, TaskStage)> {
-        let open = (0..).zip(&self.all).filter(|(_, task)| !task.has_ended).map(|(nth, _)| TaskId(nth));
+        let open = self.all.iter().filter(|(_, task)| !task.has_ended).map(|(id, _)| id);
         open.filter_map(|id| Some((id, hub.stage(id).filter(|stage| stage.is_final())?))).collect()
     }
 
     pub(super) fn has_ended(&self, id: TaskId) -> bool {
-        self.all.get(id.0 as usize).is_some_and(|task| task.has_ended)
+        self.all.get(id).is_some_and(|task| task.has_ended)
     }
 
     pub(super) fn is_wrong(&self, id: TaskId) -> bool {
-        self.all.get(id.0 as usize).is_some_and(|task| task.is_wrong)
+        self.all.get(id).is_some_and(|task| task.is_wrong)
     }
 
     pub(super) fn ready_since(&self, id: TaskId) -> Option<Time> {
-        self.all.get(id.0 as usize)?.ready
+        self.all.get(id)?.ready
     }
 
     pub(super) fn assigned(
@@ -233,7 +245,7 @@ impl Tasks {
     ) {
         self.jobs += 1;
         self.jobs_in_warm_up += u64::from(now < self.measured_from);
-        let Some(task) = self.all.get_mut(id.0 as usize) else { return };
+        let Some(task) = self.all.get_mut(id) else { return };
         task.copies += 1;
         self.jobs_of_validated += u64::from(task.is_measured);
         if task.copies == 1 {
@@ -251,7 +263,7 @@ impl Tasks {
         now: Time,
         findings: &mut Findings,
     ) {
-        let Some(task) = self.all.get_mut(id.0 as usize).filter(|task| task.awaits_worker()) else { return };
+        let Some(task) = self.all.get_mut(id).filter(|task| task.awaits_worker()) else { return };
         task.has_begun = true;
         // Unless a hub has reported when the task could run, it has waited from the start.
         self.wait.begin(id, task.submitted, findings);
@@ -284,7 +296,7 @@ impl Tasks {
         if id.is_recomputation() && matches!(stage, TaskStage::Validated(_)) {
             self.submissions.recomputed.insert(id);
         }
-        let Some(task) = self.all.get_mut(id.0 as usize) else { return now };
+        let Some(task) = self.all.get_mut(id) else { return now };
         if stage == TaskStage::Queued && task.awaits_worker() {
             task.ready.get_or_insert(now);
             self.wait.begin(id, now, findings);
@@ -310,14 +322,14 @@ impl Tasks {
             return now;
         };
         if now >= self.measured_from {
-            self.all[id.0 as usize].is_measured = true;
-            self.jobs_of_validated += u64::from(self.all[id.0 as usize].copies);
+            self.all[id].is_measured = true;
+            self.jobs_of_validated += u64::from(self.all[id].copies);
         }
         // The task needs no further worker, and a hub that has stopped may not have reported its first one.
         self.recovery.cancel(&id, findings);
         self.wait.cancel(&id, findings);
         if let Some(it) = hub.task(id) {
-            let task = &mut self.all[id.0 as usize];
+            let task = &mut self.all[id];
             let differs = !hub.has_stand_in_answer(id);
             // The simulator answers for every service as the stand-in does. Real workers and recordings do not.
             task.is_wrong = differs && it.spec.call.is_stand_in();
@@ -326,7 +338,7 @@ impl Tasks {
         } else {
             self.unverified += 1;
         }
-        let job = self.all[id.0 as usize].job;
+        let job = self.all[id].job;
         let end = self.submissions.answered(job, id, accepted.answer, hub, now);
         self.last = self.last.max(Some(end));
         let Some(response) = self.response.end(&id, end, findings) else { return end };
@@ -342,13 +354,13 @@ impl Tasks {
 
     /// When the response time of a task has begun.
     pub(super) fn began(&self, id: TaskId) -> Option<Time> {
-        Some(self.all.get(id.0 as usize)?.submitted)
+        Some(self.all.get(id)?.submitted)
     }
 
     /// The probe will see no accepted answer of this task, so all its open durations are censored.
     fn give_up(&mut self, id: TaskId, now: Time, findings: &mut Findings) {
         let Some(submitted) = self.response.began(&id) else { return };
-        let job = self.all[id.0 as usize].job;
+        let job = self.all[id].job;
         for (whole, stopwatch) in [("response_s", &self.response), ("wait_s", &self.wait)] {
             if let Some(part) = self.submissions.part(whole, job)
                 && let Some(began) = stopwatch.began(&id)
@@ -369,7 +381,7 @@ impl Tasks {
 
     /// Counts a response time, or its lower bound, for the task's deadline and user. Returns the slowdown.
     fn account(&mut self, id: TaskId, response: Duration, now: Time, findings: &mut Findings) -> Option<f64> {
-        let task = self.all[id.0 as usize];
+        let task = self.all[id];
         let Demand { user, work, deadline } = task.demand?;
         let is_late = deadline.is_some_and(|deadline| response > deadline || task.fate == Fate::Unanswered);
         if deadline.is_some() && (is_late || task.fate == Fate::Validated) && now >= self.measured_from {
@@ -398,7 +410,7 @@ impl Tasks {
 
     /// Adds the cost of a copy that has ended.
     pub(super) fn spent(&mut self, copy: CpuTime) {
-        let is_open = |id: TaskId| self.all.get(id.0 as usize).is_some_and(|task| task.fate == Fate::Open);
+        let is_open = |id: TaskId| self.all.get(id).is_some_and(|task| task.fate == Fate::Open);
         match copy.task {
             Some(id) if copy.has_answered && is_open(id) => self.answers.entry(id).or_default().push(copy),
             _ => self.wasted_core_seconds += copy.core_seconds,
@@ -407,7 +419,7 @@ impl Tasks {
 
     /// Decides the fate of a task. Returns false if it has one already.
     fn settle(&mut self, id: TaskId, fate: Fate, hub: &Hub) -> bool {
-        let task = &mut self.all[id.0 as usize];
+        let task = &mut self.all[id];
         if task.fate != Fate::Open {
             return false;
         }
@@ -444,10 +456,8 @@ impl Tasks {
         for part in self.submissions.parts.iter().filter(|part| matches!(part.whole, "submitted" | "late")) {
             findings.add(part.name, 0.0);
         }
-        let open: Vec<TaskId> = (0..self.all.len() as u64)
-            .map(TaskId)
-            .filter(|id| self.all[id.0 as usize].fate == Fate::Open)
-            .collect();
+        let open: Vec<TaskId> =
+            self.all.iter().filter(|(_, task)| task.fate == Fate::Open).map(|(id, _)| id).collect();
         for id in &open {
             self.give_up(*id, now, findings);
         }
@@ -456,7 +466,7 @@ impl Tasks {
             findings.number(metric, *late as f64 / *judged as f64);
         }
         let mut lower_bounds = OrderedSet::new();
-        for task in open.iter().map(|id| &self.all[id.0 as usize]) {
+        for task in open.iter().map(|id| &self.all[*id]) {
             if task.demand.is_some_and(|it| it.deadline.is_some()) {
                 lower_bounds.insert("late");
                 lower_bounds.extend(self.submissions.part("late", task.job));
@@ -473,7 +483,7 @@ impl Tasks {
         let mut known = hub.map(Hub::ended).unwrap_or_default();
         // The step that has validated a task may not be over. Its response time is then censored, so it counts as open.
         let is_unannounced = |(id, stage): &(TaskId, TaskStage)| {
-            matches!(stage, TaskStage::Validated(_)) && self.all[id.0 as usize].has_begun
+            matches!(stage, TaskStage::Validated(_)) && self.all[*id].has_begun
         };
         known.validated -=
             hub.into_iter().flat_map(|hub| self.unreported(hub)).filter(is_unannounced).count() as u64;

@@ -108,6 +108,55 @@ def test_a_backup_from_a_change_of_keys_needs_both_and_its_cloud_can_be_backed_u
         assert "2 files" in new.seedbed("cloud", "backup", tmp_path / "again.tar", "--with-cluster-key").out
 
 
+def test_without_the_cluster_key_a_restore_refuses_or_brings_back_all_that_is_not_encrypted(tmp_path):
+    archive = tmp_path / "backup.tar"
+    with Cloud(tmp_path / "old") as old:
+        wait_until_ready(old.found(verb=("found", "--set=name=home", "--set=service.files.params.policy.deduplication=store")))
+        old.s3().create_bucket(Bucket="photos")
+        old.seedbed("files", "quota", "photos", "1MiB")
+        old.seedbed("files", "put", "-", "photos/inline", stdin=b"small")
+        old.seedbed("files", "put", "-", "photos/chunked", stdin=bytes(9000))
+        old.seedbed("kv", "put", "shop/open", "yes")
+        old.seedbed("docs", "create", "orders")
+        old.seedbed("docs", "put", "orders", "first", '{"item": "tea"}')
+        task = old.seedbed("task", "submit", "--program", "primes", "--argument", 100).out.strip()
+        old.seedbed("task", "status", task, "--wait")
+        old_key = old.add_user("shop", "kv:read:shop/")
+        # From now on, the backup has the token in an entry of its own.
+        old.seedbed("cloud", "new-token")
+        old.seedbed("cloud", "backup", archive)
+
+    machine = ["--name", "alpha", "--host", f"{old.network}.99", "--dir", tmp_path / "refused", "--only"]
+    assert "--skip-encrypted" in run(old.program, "cloud", "restore", archive, *machine, status=2).err
+
+    with Cloud(tmp_path / "new") as new:
+        new.found("beta", "gamma", verb=("restore", archive, "--skip-encrypted", "--set=limits.jobs_max=3"))
+        said = new["alpha"].log.read_text()
+        assert "all 2 files" in said and "the keys of all users" in said and "The cloud `home`" in said
+        assert "jobs_max = 3" in (new["alpha"].folder / "NODE.toml").read_text()
+        assert "tea" in new.seedbed("docs", "get", "orders", "first").out
+        assert new.seedbed("task", "result", task).out.strip() == "25"
+        user = json.loads(new.seedbed("user", "list", "--json").out)
+        assert (user["name"], user["keys"]) == ("shop", [])
+        for stale in (old_key, old.token):
+            assert new.seedbed("kv", "get", "shop/open", key=stale, status=None).returncode != 0
+        new.seedbed("user", "add-key", "shop", tmp_path / "new.key")
+        assert new.seedbed("kv", "get", "shop/open", key=tmp_path / "new.key").out.strip() == "yes"
+
+        assert new.s3().list_objects_v2(Bucket="photos")["KeyCount"] == 0
+        assert "quota" in new.seedbed("files", "put", "-", "photos/large", stdin=bytes(2 << 20), status=1).err
+        new.seedbed("files", "put", "-", "photos/new", stdin=bytes(9000))
+        new.wait_for_copies()
+        new.seedbed("cloud", "backup", tmp_path / "again.tar")
+        assert "1 files" in run(new.program, "cloud", "verify", tmp_path / "again.tar", "--cluster-key", new.cluster_key).out
+
+
+def test_a_backup_that_holds_its_key_is_restored_whole_even_with_skip_encrypted(old, tmp_path):
+    run(old.program, "cloud", "rescue", old["alpha"].folder, tmp_path / "rescued.tar", "--with-cluster-key")
+    machine = ["--name", "alpha", "--host", f"{old.network}.99", "--dir", tmp_path / "node", "--only"]
+    assert "Restored 2 files" in run(old.program, "cloud", "restore", tmp_path / "rescued.tar", "--skip-encrypted", *machine).out
+
+
 def test_a_killed_restore_can_be_repeated(old, tmp_path):
     command = restore_command(old, old.folder / "first.tar", tmp_path)
     with subprocess.Popen(restore_command(old, "-", tmp_path), stdin=subprocess.PIPE) as killed:

@@ -89,6 +89,17 @@ impl Machine for Directory {
 }
 
 impl Directory {
+    /// One of its [pages](Machine::page) without the keys of the users, for a cloud that has lost the secret from which these follow.
+    /// Returns `None` if this program cannot read the page.
+    #[must_use]
+    pub fn page_without_keys(page: &[u8]) -> Option<Vec<u8>> {
+        let (last_number, mut users) = postcard::from_bytes::<(u64, Vec<User>)>(page).ok()?;
+        for user in &mut users {
+            user.keys.clear();
+        }
+        postcard::to_vec(&(last_number, users)).ok()
+    }
+
     fn change(&mut self, name: &str, change: &Change, draw: u64) -> Result<Answer, AccessError> {
         match (change, self.users.get_mut(name)) {
             (Change::Add(grants), None) => self.add(name, grants)?,

@@ -28,6 +28,7 @@ mod restoring;
 mod settings;
 mod snapshots;
 mod streaming;
+mod without_key;
 mod writing;
 
 use std::time::SystemTime;
@@ -39,9 +40,10 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::archive::{Aborted, Writer};
 pub(crate) use self::making::{serve, serve_part};
-pub(crate) use self::reading::{Findings, Purpose, read};
+pub(crate) use self::reading::{Findings, LeftOut, Purpose, read};
 pub(crate) use self::restoring::{CannotWrite, Target, check_finished, unless_missing};
 pub(crate) use self::settings::without_source;
+pub(crate) use self::without_key::Substitute;
 use crate::credentials::Credentials;
 
 pub(crate) const BACKUP: &str = "/api/v1/cloud/backup";

@@ -21,6 +21,7 @@ use seedbed_transport::store::log::{Image, Options};
 use super::archive::{self, Entry};
 use super::checking::{FileCheck, FileReport};
 use super::settings::{ClusterKeys, Settings, defaults, unknown_protocol};
+use super::without_key::{EmptyCatalogue, Substitute, without_user_keys};
 use super::{
     About, CHUNKS, CLUSTER_KEY, FIRST, LOST_AUTHORITY, MODULES, PAGES, Part, SETTINGS, STORE, TOKEN,
     TokenOrigin, WARNING, WITH_CHUNKERS,
@@ -49,14 +50,15 @@ pub(crate) enum Purpose<'a> {
     /// It is being made. It is worth keeping even if only another program can restore it.
     Save,
     Verify,
-    Restore(&'a mut dyn Sink),
+    /// With a substitute for its settings, a backup whose cluster key is missing is restored without all that is encrypted.
+    Restore(&'a mut dyn Sink, Option<Box<Substitute>>),
 }
 
 impl Purpose<'_> {
     /// Writes to the sink of a restore, and discards otherwise.
     fn emit(&mut self, write: impl FnOnce(&mut dyn Sink) -> Result<()>) -> Result<()> {
         match self {
-            Self::Restore(sink) => write(*sink),
+            Self::Restore(sink, _) => write(*sink),
             Self::Save | Self::Verify => Ok(()),
         }
     }
@@ -71,10 +73,18 @@ impl Purpose<'_> {
 pub(crate) struct Findings {
     pub(crate) about: About,
     pub(crate) files: FileReport,
-    /// None without the cluster key.
+    /// None without the cluster key, unless a substitute has taken their place.
     pub(crate) settings: Option<Settings>,
+    /// Some if a restore has left out all that is encrypted.
+    pub(crate) left_out: Option<LeftOut>,
     /// What does not make the backup less whole, but an operator must know before a restore.
     pub(crate) cautions: Vec<String>,
+}
+
+/// What a restore without the cluster key has counted of the things that it leaves out.
+#[derive(Default)]
+pub(crate) struct LeftOut {
+    pub(crate) files: u64,
 }
 
 /// Reads a backup to its end. With a cluster key, from the caller or from the backup, it also decrypts all content.
@@ -92,6 +102,7 @@ pub(crate) fn read(
         accepts_settings: false,
         has_token: false,
         settings: None,
+        left_out: None,
         current: None,
         services: OrderedSet::new(),
         files: None,
@@ -111,6 +122,7 @@ struct Reader<'a, 'sink> {
     accepts_settings: bool,
     has_token: bool,
     settings: Option<Settings>,
+    left_out: Option<LeftOut>,
     /// The entries of a service follow each other, so only one of them is in memory at a time.
     current: Option<Service>,
     /// The services that have begun.
@@ -130,6 +142,7 @@ struct Service {
 enum State {
     Documents(Image),
     Catalogue(NewLog, Box<FileCheck>),
+    EmptyCatalogue(NewLog, Box<EmptyCatalogue>),
     Log(NewLog, PageLoader),
     /// This program cannot check it. A restore never has this state.
     Unchecked,
@@ -178,7 +191,9 @@ impl Reader<'_, '_> {
             return self.add_to_service(about, entry.name, bytes);
         }
         self.end_service()?;
+        self.has_token |= entry.kind == TOKEN;
         match entry.kind {
+            AUTHORITY | TOKEN | CHUNKS | WITH_CHUNKERS if self.left_out.is_some() => {}
             CLUSTER_KEY => {
                 self.keys.in_backup = Some(String::from_utf8(bytes).context("its cluster key is damaged")?)
             }
@@ -191,7 +206,6 @@ impl Reader<'_, '_> {
                 }
             }
             TOKEN => {
-                self.has_token = true;
                 if let Some(settings) = &mut self.settings {
                     settings.token = self.keys.decrypt(about, bytes)?;
                 }
@@ -246,18 +260,28 @@ impl Reader<'_, '_> {
     /// A wrong key or a wrong program shows here, and not after hours.
     fn add_settings(&mut self, about: &About, entry: Vec<u8>) -> Result<()> {
         self.has_settings = true;
-        let Some(text) = self.keys.decrypt(about, entry)? else {
-            ensure!(
-                !matches!(self.purpose, Purpose::Restore(_)),
-                "it does not hold the cluster key: name its file with --cluster-key"
-            );
-            return Ok(());
-        };
+        let Some(text) = self.keys.decrypt(about, entry)? else { return self.do_without_key(about) };
         let checked = Settings::parse(&text, &self.keys)
             .and_then(|settings| self.settings.insert(settings).fit_to_program(about, self.registry))
             .map(|caution| self.cautions.extend(caution));
         self.accepts_settings = checked.is_ok();
         checked.or_else(|error| self.cannot_restore(error.context("no node would start with its settings")))
+    }
+
+    fn do_without_key(&mut self, about: &About) -> Result<()> {
+        let Purpose::Restore(_, substitute) = &mut self.purpose else { return Ok(()) };
+        let substitute = substitute.take().context(
+            "it does not hold the cluster key: name its file with --cluster-key. If that key is lost, --skip-encrypted restores all \
+             but the files, the settings and the credentials",
+        )?;
+        let settings = Settings::substitute(substitute.fit_to_backup(about, self.registry)?, about, self.registry).context(
+            "its settings are encrypted, and no node would start with those that replace them: name the cloud's cluster file with \
+             --from, or use --set",
+        )?;
+        self.settings = Some(settings);
+        self.accepts_settings = true;
+        self.left_out = Some(LeftOut::default());
+        Ok(())
     }
 
     /// `path` begins with the name of the service.
@@ -279,9 +303,17 @@ impl Reader<'_, '_> {
                 log.check_number(rest)?;
                 log.add_page(check.add_page(&bytes), &mut self.purpose)?;
             }
+            State::EmptyCatalogue(log, catalogue) => {
+                log.check_number(rest)?;
+                log.add_page(catalogue.add_page(&bytes), &mut self.purpose)?;
+            }
             State::Log(log, load) => {
                 log.check_number(rest)?;
-                log.add_page(load(&bytes).then(|| bytes.into()), &mut self.purpose)?;
+                let mut page = load(&bytes).then(|| bytes.into());
+                if self.left_out.is_some() {
+                    page = page.and_then(|page| without_user_keys(&service.part.protocol, page));
+                }
+                log.add_page(page, &mut self.purpose)?;
                 if service.part.protocol == KV {
                     // That frees the values.
                     *load = self.page_loader(about, &service.part, log.hook)?;
@@ -305,6 +337,9 @@ impl Reader<'_, '_> {
         let log = NewLog { service: part.name.clone(), hook, at, pages: 0 };
         log.write(Record::founding_vote(at), &mut self.purpose)?;
         if part.protocol == files::NAME {
+            if self.left_out.is_some() {
+                return Ok(State::EmptyCatalogue(log, Box::new(EmptyCatalogue::new()?)));
+            }
             let keys = self.settings.as_ref().and_then(|settings| settings.cluster_keys.as_deref());
             return Ok(State::Catalogue(log, Box::new(FileCheck::new(keys))));
         }
@@ -349,6 +384,13 @@ impl Reader<'_, '_> {
                 log.end(&mut self.purpose)?;
                 self.files = Some(check);
             }
+            State::EmptyCatalogue(mut log, mut catalogue) => {
+                for page in catalogue.end_pages() {
+                    log.add_page(page, &mut self.purpose)?;
+                }
+                log.end(&mut self.purpose)?;
+                self.left_out = Some(LeftOut { files: catalogue.files_left_out });
+            }
             State::Log(log, _) => log.end(&mut self.purpose)?,
             State::Unchecked => {}
         }
@@ -366,10 +408,16 @@ impl Reader<'_, '_> {
             ensure!(self.services.contains(&part.name), "it lacks the state of `{}`", part.name);
         }
         about.warnings.append(&mut self.warnings);
-        if about.has_lost_authority {
+        if about.has_lost_authority && self.left_out.is_none() {
             self.cautions.push(LOST_AUTHORITY.into());
         }
         let files = self.files.map(|check| check.finish()).unwrap_or_default();
-        Ok(Findings { about, files, settings: self.settings, cautions: self.cautions })
+        Ok(Findings {
+            about,
+            files,
+            settings: self.settings,
+            left_out: self.left_out,
+            cautions: self.cautions,
+        })
     }
 }

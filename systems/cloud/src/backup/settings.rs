@@ -12,7 +12,7 @@ use seedbed_runner::registry::Registry;
 use super::About;
 use crate::commands::first_node::Shared;
 use crate::credentials::usable_authority;
-use crate::files::{NODE_FILE, members_secret, service_with, set_parameter};
+use crate::files::{NODE_FILE, members_secret, parameter, service_with, set_parameter};
 
 /// The key of that policy.
 const CHUNKER: &str = "chunker";
@@ -73,6 +73,18 @@ impl Settings {
             cluster_keys = Some(keys.all());
         }
         Ok(Self { file, cluster_keys, authority: None, token: None })
+    }
+
+    /// The settings of a cloud that has none of the backup's secrets, after the check that a node would start.
+    pub(super) fn substitute(shared: Shared, about: &About, registry: &Registry) -> Result<Self> {
+        let file = shared.example_node()?;
+        let cluster_keys = parameter(&file, files::NAME, files::CLUSTER_KEY).map(String::from);
+        let settings = Self { file, cluster_keys, authority: None, token: None };
+        // The store begins without chunks, so it may place them by any policy.
+        let mut kept = about.clone();
+        kept.services.retain(|part| part.protocol != files::NAME);
+        settings.check(&kept, registry)?;
+        Ok(settings)
     }
 
     pub(crate) fn has_secret(&self) -> bool {

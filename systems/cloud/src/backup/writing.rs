@@ -92,7 +92,7 @@ impl<W: Write> Writer<W> {
     }
 }
 
-fn random<const LENGTH: usize>() -> io::Result<[u8; LENGTH]> {
+pub(super) fn random<const LENGTH: usize>() -> io::Result<[u8; LENGTH]> {
     let mut bytes = [0; LENGTH];
     SystemRandom::new().fill(&mut bytes).map_err(|_| io::Error::other("the system has no random numbers"))?;
     Ok(bytes)

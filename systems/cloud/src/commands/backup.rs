@@ -201,7 +201,7 @@ fn summary(findings: &Findings) -> String {
     let services: Vec<&str> = about.services.iter().map(|part| part.name.as_str()).collect();
     let key = match (about.needs_cluster_key, about.has_cluster_key) {
         (true, false) => {
-            "It does not hold the cluster key, which a restore needs: keep that key in another place."
+            "It does not hold the cluster key, which a whole restore needs: keep that key in another place."
         }
         (true, true) => "It holds the cluster key, so whoever has it can read all files and act as any user.",
         (false, _) => "It holds the secrets of the cloud, so whoever has it can act as any user.",

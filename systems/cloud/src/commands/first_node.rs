@@ -3,7 +3,7 @@
 use anyhow::Result;
 use seedbed_contract::settings::{Bytes, Value};
 use seedbed_core_files as files;
-use seedbed_real::deploy::{Address, DEFAULT_LOG_MAX, Limits, Member, NodeFile, ServiceTable};
+use seedbed_real::deploy::{Address, ClusterPlan, DEFAULT_LOG_MAX, Limits, Member, NodeFile, ServiceTable};
 use seedbed_transport::identity::PublicKey;
 
 use crate::files::{SCHEDULER, has_parameter, service_with, set_parameter};
@@ -30,6 +30,19 @@ impl Shared {
             private_reads: true,
             record_max: None,
             log_max: DEFAULT_LOG_MAX,
+        }
+    }
+
+    pub(crate) fn of_cluster(plan: &ClusterPlan) -> Self {
+        let ClusterPlan { name, file, .. } = plan.clone();
+        Self {
+            name,
+            services: file.service,
+            limits: file.limits,
+            faults: file.faults,
+            private_reads: file.private_reads,
+            record_max: file.record_max,
+            log_max: file.log_max,
         }
     }
 

@@ -16,11 +16,13 @@ use super::backup::{Source, remarks};
 use super::first_node::Shared;
 use super::join::{LIFETIME, invitation};
 use super::machine::{Addresses, FirstToken, Machine, Protection};
-use crate::backup::{Purpose, Target, TokenOrigin, unless_missing};
+use crate::backup::{LeftOut, Purpose, Substitute, Target, TokenOrigin, unless_missing};
 use crate::credentials::{TOKEN_FILE, authority};
 use crate::files::{AUTHORITY, FOUNDED, SEEKS_VOTE, has_parameter, members_secret, set_parameter};
 use crate::node::verdict::VOTERS_MIN;
 
+/// The built-in cluster whose settings a cloud has by default.
+const BUILT_IN: &str = "cloud";
 const CLUSTER_KEY_FILE: &str = "cluster-key";
 /// What an earlier node may have left in the folder. With its key, the old machines would take the restored node for that one.
 const LEFTOVERS: &[&str] =
@@ -34,7 +36,7 @@ pub(super) struct Found {
     #[command(flatten)]
     first: FirstMachine,
     /// A cluster file, from which the cloud takes its name, its services and its limits.
-    #[arg(long, value_name = "FILE", default_value = "cloud", hide_default_value = true)]
+    #[arg(long, value_name = "FILE", default_value = BUILT_IN, hide_default_value = true)]
     from: PathBuf,
     /// Set a key of that file, such as `name=home`. Repeat it for more.
     #[arg(long, value_name = "KEY=VALUE", value_parser = assignment)]
@@ -51,6 +53,15 @@ pub(super) struct Restore {
     /// Let versions continue above this number, too. Use it if the clock is behind that of an earlier restore.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(..=seedbed_contract::Restore::FLOOR_MAX))]
     version_floor: Option<u64>,
+    /// If the cluster key is lost, restore all that is not encrypted. The cloud gets no files, no user keys, and new secrets.
+    #[arg(long, conflicts_with = "cluster_key")]
+    skip_encrypted: bool,
+    /// With --skip-encrypted: the cluster file whose settings replace the encrypted ones. Default: the built-in `cloud`.
+    #[arg(long, value_name = "FILE", requires = "skip_encrypted", conflicts_with = "cluster_key")]
+    from: Option<PathBuf>,
+    /// Set a key of that file, such as `limits.jobs_max=4`. Repeat it for more.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = assignment, requires = "skip_encrypted", conflicts_with = "cluster_key")]
+    set: Vec<(String, String)>,
 }
 
 #[derive(Args, Debug)]
@@ -73,13 +84,11 @@ struct Founding {
 impl Found {
     pub(super) fn execute(&self, registry: &Registry) -> Done {
         let addresses = self.first.prepare()?;
-        let plan = ClusterPlan::load(&self.from, &self.set, registry)?;
-        let ClusterPlan { name, file, .. } = plan.clone();
-        ensure!(!file.service.is_empty(), "{} has no services, so it is not a cloud", self.from.display());
-        let (dir, mut services) = (&self.first.machine.dir, file.service);
+        let plan = load_cloud(&self.from, &self.set, registry)?;
+        let (dir, mut shared) = (&self.first.machine.dir, Shared::of_cluster(&plan));
         create_secrets_folder(dir)?;
         seedbed_real::deploy::write_programs(&plan, dir)?;
-        for service in services.values_mut() {
+        for service in shared.services.values_mut() {
             let Some(key) = registry.find(&service.protocol).and_then(|entry| entry.secret()) else {
                 continue;
             };
@@ -89,15 +98,6 @@ impl Found {
                 set_parameter(service, key, Some(Value::Text(secret)));
             }
         }
-        let shared = Shared {
-            name,
-            services,
-            limits: file.limits,
-            faults: file.faults,
-            private_reads: file.private_reads,
-            record_max: file.record_max,
-            log_max: file.log_max,
-        };
         let founding = Founding { shared, authority: None, token: FirstToken::Derived };
         self.first.equip(founding, addresses, registry)?;
         print(&self.first.next_steps(registry)?)?;
@@ -115,7 +115,12 @@ impl Restore {
         let dir = &self.first.machine.dir;
         let mut target = Target::open(dir)?;
         let addresses = self.first.prepare()?;
-        let findings = self.source.read(registry, Purpose::Restore(&mut target))?;
+        let from = self.from.as_deref().unwrap_or(Path::new(BUILT_IN));
+        let plan = self.skip_encrypted.then(|| load_cloud(from, &self.set, registry)).transpose()?;
+        let substitute = plan.as_ref().map(|plan| {
+            Box::new(Substitute { shared: Shared::of_cluster(plan), adds_services: self.from.is_some() })
+        });
+        let findings = self.source.read(registry, Purpose::Restore(&mut target, substitute))?;
         let settings = findings.settings.as_ref().context("the backup has no settings")?;
         let shared = settings.shared();
         target.place_data(&shared.services, self.version_floor.unwrap_or_default())?;
@@ -126,6 +131,9 @@ impl Restore {
         if let Some(keys) = &settings.cluster_keys {
             write_cluster_keys(&dir.join(CLUSTER_KEY_FILE), keys)?;
         }
+        if let Some(plan) = plan.filter(|_| findings.left_out.is_some() && self.from.is_some()) {
+            seedbed_real::deploy::write_programs(&plan, dir)?;
+        }
         let token = match &settings.token {
             Some(token) => FirstToken::Kept(token.clone()),
             None if findings.about.token == TokenOrigin::Derived && settings.has_secret() => {
@@ -133,19 +141,43 @@ impl Restore {
             }
             None => FirstToken::Random,
         };
-        let about_token = describe_token(&token, &dir.join(TOKEN_FILE));
+        let (restored, details) = match &findings.left_out {
+            None => {
+                (format!("{} files", findings.files.count), describe_token(&token, &dir.join(TOKEN_FILE)))
+            }
+            Some(left_out) => ("all that is not encrypted".into(), describe_left_out(left_out, from, dir)),
+        };
         let founding = Founding { shared, authority: settings.authority.clone(), token };
         self.first.equip(founding, addresses, registry)?;
         let next_steps = self.first.next_steps(registry)?;
         target.commit()?;
         print(&format!(
-            "Restored {} files, as of {}.\n{}{about_token}\n{STAY_OFF}\n{next_steps}",
-            findings.files.count,
+            "Restored {restored}, as of {}.\n{}{details}\n{STAY_OFF}\n{next_steps}",
             findings.about.made.escape_debug(),
             remarks(&findings)
         ))?;
         Ok(())
     }
+}
+
+fn load_cloud(file: &Path, set: &[(String, String)], registry: &Registry) -> Result<ClusterPlan> {
+    let plan = ClusterPlan::load(file, set, registry)?;
+    ensure!(!plan.file.service.is_empty(), "{} has no services, so it is not a cloud", file.display());
+    Ok(plan)
+}
+
+fn describe_left_out(LeftOut { files }: &LeftOut, cluster_file: &Path, dir: &Path) -> String {
+    format!(
+        "warning: without the cluster key, these are left out:\n\
+         - all {files} files, with their shares and unfinished uploads. Buckets and quotas stay.\n\
+         - the keys of all users. Users and grants stay: give each a new key with `seedbed user add-key`.\n\
+         - the API token. The new one is in {}.\n\
+         - the certificate authority, if the cloud had one. Clients need the new ca.pem.\n\
+         - the settings. The services have those of the cluster file `{}`.\n\
+         Keep the backup: with its cluster key, it can still be restored whole.",
+        dir.join(TOKEN_FILE).display(),
+        cluster_file.display()
+    )
 }
 
 fn describe_token(token: &FirstToken, file: &Path) -> String {
@@ -219,7 +251,7 @@ impl FirstMachine {
         let cluster_key = machine.dir.join(CLUSTER_KEY_FILE);
         if cluster_key.exists() {
             text += &format!(
-                "Keep a copy of {} in a safe place. No backup can be restored without it.\n",
+                "Keep a copy of {} in a safe place. Without it, no backup can restore files or credentials.\n",
                 cluster_key.display()
             );
         }

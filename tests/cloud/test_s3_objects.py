@@ -1,5 +1,6 @@
 """Objects are files of the store, whatever their keys are, and however they were written."""
 
+import hashlib
 import random
 
 import pytest
@@ -46,15 +47,12 @@ def test_no_key_leads_out_of_the_folder_of_a_download(plain, s3, bucket, tmp_pat
 
 
 def test_a_file_is_an_object(plain, s3, bucket):
-    tags = set()
     for content in (b"", b"small", PARTS[0]):
         plain.seedbed("files", "put", "-", f"{bucket}/folder/file", stdin=content)
         answer = s3.get_object(Bucket=bucket, Key="folder/file")
         [listed] = s3.list_objects_v2(Bucket=bucket)["Contents"]
         assert (answer["Body"].read(), listed["Size"], listed["ETag"]) == (content, len(content), answer["ETag"])
-        tags.add(answer["ETag"])
-    # The dash keeps clients from taking a tag for an MD5.
-    assert len(tags) == 3 and all("-" in tag for tag in tags)
+        assert answer["ETag"] == f'"{hashlib.md5(content).hexdigest()}"'
     s3.put_object(Bucket=bucket, Key="folder/file", Body=b"from S3", IfMatch=answer["ETag"])
     assert plain.seedbed("files", "get", f"{bucket}/folder/file", "-").stdout == b"from S3"
 

@@ -50,7 +50,7 @@ pub(crate) struct Envelope {
     pub(crate) key: Key,
     /// None for a multipart object, whose parts arrive in any order.
     pub(crate) checksum: Option<blake3::Hash>,
-    /// What S3 keeps of an object; empty for other files.
+    /// What S3 keeps of an object; empty for a file from the REST resources that has no MD5.
     pub(crate) attributes: Bytes,
 }
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod crypto;
 pub(crate) mod cutting;
+pub(crate) mod md5;
 pub(crate) mod parts;
 pub(crate) mod permission;
 pub(crate) mod reading;

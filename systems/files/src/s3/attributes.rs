@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
+use bytes::Bytes;
 use data_encoding::HEXLOWER;
 use seedbed_core_files::{Answer, File, Metadata, ObjectQuery, Part};
+use seedbed_transport::http::Problem;
 use serde::{Deserialize, Serialize};
 
 use super::checksum::{Algorithm, Checksum, Kind};
@@ -64,6 +66,7 @@ pub(super) struct Description {
 }
 
 /// An object that a request has looked up.
+#[derive(Clone)]
 pub(super) struct Object {
     pub(super) file: Arc<File>,
     pub(super) first_parts: Vec<Part>,
@@ -107,7 +110,7 @@ impl Description {
     pub(super) fn open(api: &Api, metadata: &Metadata) -> Result<Self> {
         let Envelope { key, checksum, attributes } = Envelope::open(api, &metadata.envelope)?;
         let attributes = if attributes.is_empty() {
-            // A file from the REST resources has no MD5. The dash in its tag keeps clients from taking the tag for one.
+            // The REST resources wrote this file without an MD5. The dash in its tag keeps clients from taking the tag for one.
             let md5 = checksum.and_then(|hash| hash.as_bytes().first_chunk().copied()).unwrap_or_default();
             Attributes { md5, parts: Some(NO_MD5), ..Attributes::default() }
         } else {
@@ -119,9 +122,8 @@ impl Description {
 
     /// The description for the catalogue, with the present time.
     pub(super) fn seal(&self, api: &Api, size: u64) -> Result<Metadata> {
-        let attributes = postcard::to_vec(&Stored::First(self.attributes.clone())).map_err(internal)?;
-        let envelope =
-            Envelope { key: self.key, checksum: self.blake3, attributes: attributes.into() }.seal(api)?;
+        let attributes = self.attributes.clone().encode()?;
+        let envelope = Envelope { key: self.key, checksum: self.blake3, attributes }.seal(api)?;
         Ok(Metadata { size, modified: unix_seconds(), media_type: self.media_type.clone(), envelope })
     }
 
@@ -143,7 +145,20 @@ impl Description {
 /// The number after the dash in the tag of a file without an MD5.
 const NO_MD5: u16 = 1;
 
+/// What the envelope of a file from the REST resources holds for S3.
+pub(crate) fn attributes_of_file(md5: Option<[u8; 16]>) -> std::result::Result<Bytes, Problem> {
+    md5.map_or(Ok(Bytes::new()), |md5| Attributes { md5, ..Attributes::default() }.encode())
+}
+
 impl Attributes {
+    fn encode(self) -> std::result::Result<Bytes, Problem> {
+        postcard::to_vec(&Stored::First(self)).map(Bytes::from).map_err(internal)
+    }
+
+    pub(super) fn keep_header(&mut self, name: &str, value: &str) {
+        self.headers.push(KeptHeader { name: name.into(), value: value.into() });
+    }
+
     /// The entity tag, with its quotes.
     pub(super) fn etag(&self) -> String {
         format!("\"{}{}\"", HEXLOWER.encode(&self.md5), self.suffix())

@@ -17,7 +17,7 @@ use super::conditions::{Freshness, check_read};
 use super::error::{Code, Error};
 use super::multipart::{PartChecksums, PartsPage, part_number, segments};
 use super::xml::{self, Xml};
-use super::{Call, Result};
+use super::{Call, Result, rclone};
 use crate::content::permission::while_permitted;
 use crate::content::reading::Reader;
 use crate::content::time;
@@ -56,6 +56,7 @@ pub(super) async fn object(call: &Arc<Call>) -> Result<Response> {
         return Ok((StatusCode::NOT_MODIFIED, kept.collect::<HeaderMap>()).into_response());
     }
     let extent = extent(call, &object).await?;
+    rclone::add_md5(call, &object, &mut headers).await?;
     let Object { file, first_parts, description } = object;
     let (size, attributes) = (file.metadata.size, &description.attributes);
     for (parameter, header) in OVERRIDES {

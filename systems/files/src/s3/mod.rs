@@ -20,6 +20,7 @@ mod keepalive;
 mod listing;
 mod multipart;
 mod put;
+mod rclone;
 mod request;
 mod route;
 mod store;
@@ -39,6 +40,7 @@ use seedbed_real::deploy::Site;
 use seedbed_transport::http::admission::Admission;
 use seedbed_transport::http::{ApiState, AuditRecord, Connection, Inside, Problem};
 
+pub(crate) use self::attributes::attributes_of_file;
 use self::auth::Signer;
 use self::body::Payload;
 use self::error::{Code, Error};
@@ -58,6 +60,7 @@ struct Gateway {
     service: String,
     /// The id of the next request.
     next_id: AtomicU64,
+    md5_computations: rclone::Computations,
 }
 
 /// What answers at the port for S3, if the node stores files.
@@ -69,7 +72,9 @@ pub(crate) fn router(site: &Site, inside: &Inside) -> Option<Router> {
         admission: Admission::default(),
         service: service.into(),
         next_id: AtomicU64::new(random().map(u64::from_le_bytes).unwrap_or_default()),
+        md5_computations: rclone::Computations::default(),
     };
+    crate::content::md5::turn_on();
     Some(Router::new().fallback(answer).with_state(Arc::new(gateway)))
 }
 

@@ -30,9 +30,11 @@ use super::folders::{check_place, keeps_tree};
 use super::{Answered, Api, CHECKSUM, ask, compute, header, unix_seconds};
 use crate::content::crypto::{Envelope, Key};
 use crate::content::cutting::{CuttingAppender, Destination, PieceSealer, is_one_piece};
+use crate::content::md5;
 use crate::content::parts::PartList;
 use crate::content::subtrees::{self, Subtrees};
 use crate::content::writing::{Appender, Unfinished, admit};
+use crate::s3::attributes_of_file;
 
 /// If the first MiB of a body takes longer, a later one may take the two minutes after which an upload without a tag expires.
 const SLOW_BLOCK: Duration = Duration::from_secs(20);
@@ -130,21 +132,27 @@ impl NewFile {
         if self.keeps_tree { check_place(&self.api, &self.name, None).await } else { Ok(()) }
     }
 
-    fn metadata(&self, key: Key, size: u64, checksum: blake3::Hash) -> Result<Metadata, Problem> {
+    fn metadata(
+        &self,
+        key: Key,
+        size: u64,
+        checksum: blake3::Hash,
+        md5: Option<[u8; 16]>,
+    ) -> Result<Metadata, Problem> {
         if self.expected.is_some_and(|expected| expected != checksum) {
             return Err(Problem::bad_request(format!(
                 "the content has another checksum, {checksum}: the file is unchanged"
             )));
         }
-        let envelope =
-            Envelope { key, checksum: Some(checksum), attributes: Bytes::new() }.seal(&self.api)?;
+        let envelope = Envelope { key, checksum: Some(checksum), attributes: attributes_of_file(md5)? }
+            .seal(&self.api)?;
         Ok(Metadata { size, modified: unix_seconds(), media_type: self.media_type.clone(), envelope })
     }
 
     async fn begin(&self, size: u64, tag: Option<[u8; 16]>) -> Result<(u64, Box<Upload>), Problem> {
         admit(&self.api).await?;
         self.check_tree().await?;
-        let metadata = self.metadata(self.key, size, self.expected.unwrap_or([0; 32].into()))?;
+        let metadata = self.metadata(self.key, size, self.expected.unwrap_or([0; 32].into()), None)?;
         let begin = |condition| {
             self.change(
                 Entry::Begin { name: self.name.clone(), condition, metadata: metadata.clone(), tag }.into(),
@@ -183,9 +191,11 @@ impl NewFile {
     async fn put(&self, content: Vec<u8>, condition: Condition) -> Answered {
         let size = content.len();
         let sealer = PieceSealer::new(&self.api, &self.name, self.key, size)?;
-        let (checksum, (key, blob)) =
-            compute(size, move || Ok((blake3::hash(&content), sealer.seal(content)?))).await?;
-        let metadata = self.metadata(key, size as u64, checksum)?;
+        let (checksum, md5, (key, blob)) = compute(size, move || {
+            Ok((blake3::hash(&content), md5::of_content(&content), sealer.seal(content)?))
+        })
+        .await?;
+        let metadata = self.metadata(key, size as u64, checksum, md5)?;
         let inline =
             blob.bytes().filter(|_| size <= INLINE_MAX).map(Bytes::copy_from_slice).unwrap_or_default();
         let entry = Entry::Put {
@@ -218,9 +228,12 @@ impl NewFile {
             subtrees: Some(Subtrees::at(0)),
         };
         let mut appender = CuttingAppender::new(&self.api, chunking, destination)?;
+        let mut offset = 0;
         loop {
             self.caller.confirmed().await?;
-            appender.push(block.bytes.into(), block.is_last).await?;
+            let bytes = md5::add_block(self.key, offset, block.bytes).await?;
+            offset += bytes.len() as u64;
+            appender.push(bytes.into(), block.is_last).await?;
             if block.is_last {
                 return Ok(appender.finish().await?);
             }
@@ -248,6 +261,7 @@ impl NewFile {
             }
             self.caller.confirmed().await?;
             let (key, length) = (self.key, bytes.len());
+            let bytes = md5::add_block(key, offset, bytes).await?;
             appender.push(length, move || aligned_part(key, id, offset, bytes)).await?;
             offset += length as u64;
             if is_last {
@@ -261,7 +275,7 @@ impl NewFile {
 
     async fn finish(&self, upload: u64, size: u64) -> Answered {
         let checksum = stored::checksum(&self.api, PartList { object: upload, key: self.key, size }).await?;
-        let metadata = self.metadata(self.key, size, checksum)?;
+        let metadata = self.metadata(self.key, size, checksum, md5::of_upload(self.key, checksum))?;
         let finish = |condition| {
             self.commit(Entry::Finish { upload, condition, metadata: metadata.clone() }.into(), &metadata)
         };

@@ -16,7 +16,7 @@ use crate::content::cutting::{CuttingAppender, Destination};
 use crate::content::parts::PartList;
 use crate::content::reading::Reader;
 use crate::content::subtrees::Subtrees;
-use crate::content::{Api, TransferError, ask, compute};
+use crate::content::{Api, TransferError, ask, compute, md5};
 use crate::rest::{Answered, problem};
 
 /// An upload at the start of a request.
@@ -141,7 +141,7 @@ impl NewFile {
         let start = offset;
         loop {
             let block = blocks.next().await?;
-            let bytes = Bytes::from(block.bytes);
+            let bytes = Bytes::from(md5::add_block(key, offset, block.bytes).await?);
             let stored_already = position.offset.saturating_sub(offset).min(bytes.len() as u64) as usize;
             offset += bytes.len() as u64;
             // A chunker sees a MiB at a time, so a shorter body might bring no cut.

@@ -79,9 +79,12 @@ class Node:
             self.process.wait()
         self.process = None
 
-    def ask(self, method: str, path: str, body: object = None, timeout: float = 30, key: str | None = None) -> Answer:
+    def ask(
+        self, method: str, path: str, body: object = None, timeout: float = 30, key: str | None = None,
+        headers: Mapping[str, str] | None = None,
+    ) -> Answer:
         """A path without a leading slash is below /api/v1. A body other than bytes is sent as JSON."""
-        headers = {"Authorization": f"Bearer {self.token}"}
+        headers = {"Authorization": f"Bearer {self.token}", **(headers or {})}
         if key:
             headers["Idempotency-Key"] = key
         if body is not None and not isinstance(body, bytes):

@@ -12,8 +12,12 @@ use crate::ground::{ms, secs};
 const NAME: &str = "items";
 
 fn stock() -> Schema {
+    stock_with(Deletes::Win)
+}
+
+fn stock_with(deletes: Deletes) -> Schema {
     let kinds = [("/stock", FieldKind::Counter), ("/tags", FieldKind::Set)];
-    Schema::new(Deletes::Win, kinds.map(|(path, kind)| (path.parse().unwrap(), kind))).unwrap()
+    Schema::new(deletes, kinds.map(|(path, kind)| (path.parse().unwrap(), kind))).unwrap()
 }
 
 fn create(cluster: &mut Cluster, node: u32, schema: Schema) -> Reply {
@@ -152,15 +156,18 @@ fn a_number_and_an_addition_continue_from_the_same_plain_number() {
 fn a_number_replaces_what_its_write_has_seen_and_nothing_else() {
     let put_as_read = (json!({"stock": 100}), true);
     let (number, addition) = ((json!({"stock": 40}), false), (json!({"stock": {"$add": -1}}), false));
-    for (earlier, later, expected) in [
+    let examples = [
         (&put_as_read, &addition, 99),
         (&addition, &put_as_read, 99),
         (&number, &number, 40),
         (&number, &put_as_read, 100),
         (&addition, &number, 39),
-    ] {
+    ];
+    let cases =
+        [Deletes::Win, Deletes::YieldToUpdates].map(|deletes| examples.map(|example| (deletes, example)));
+    for (deletes, (earlier, later, expected)) in cases.into_iter().flatten() {
         let mut cluster = Cluster::isolated(1, Parameters::default(), 2);
-        create(&mut cluster, 0, stock());
+        create(&mut cluster, 0, stock_with(deletes));
         write(&mut cluster, 0, &json!({"stock": 90}), true);
         write(&mut cluster, 0, &json!({"stock": {"$add": 10}}), false);
         synced(&mut cluster, 2);
@@ -169,7 +176,11 @@ fn a_number_replaces_what_its_write_has_seen_and_nothing_else() {
             write(&mut cluster, node, body, *is_put);
             cluster.run_for(ms(2));
         }
-        assert_eq!(synced(&mut cluster, 2), json!([expected, null]), "{earlier:?}, then {later:?}");
+        assert_eq!(
+            synced(&mut cluster, 2),
+            json!([expected, null]),
+            "{deletes:?}: {earlier:?}, then {later:?}"
+        );
     }
 }
 

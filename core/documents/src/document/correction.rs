@@ -32,7 +32,8 @@ impl DocumentState {
     /// `before` to `after`. If updates win, the result is alive.
     pub(crate) fn without_patch(&self, stamp: Stamp, before: &Self, after: &Self) -> Self {
         let mut parts = Parts { deleted: ExactVector::default(), ..self.parts() };
-        let (before, after) = (before.parts(), after.parts());
+        let (mut before, after) = (before.parts(), after.parts());
+        before.begin_totals(parts.created);
         if parts.epoch == before.epoch && parts.seen.covers(stamp) {
             parts
                 .registers
@@ -88,7 +89,7 @@ impl Comparison<'_> {
             (Some(Content::Contribution(_)), shown) => {
                 let is_counter = matches!(
                     old.last().map(|last| &last.content),
-                    Some(Content::Contribution(_) | Content::Offset(_))
+                    Some(Content::Contribution(_) | Content::Offset { .. })
                 );
                 let plain = shown.and_then(|shown| fixed::read(&shown)).unwrap_or(0);
                 let difference =

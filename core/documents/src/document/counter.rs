@@ -7,15 +7,17 @@
 //! A counter may have no offset: it has begun with an addition, or a removal has replaced the offset. It then shows the sum of its
 //! *contributions*. These are covered like any other register, so that a removed counter begins at zero again.
 //!
-//! A document without an epoch has only contributions, and a number adds its difference to what the replica shows. No deletion ends
-//! the totals of such a document, so they would return into one that was created after its tombstone was removed.
+//! Totals belong to one creation of the document. If deletions win, its epoch sees to that. If updates win, a tombstone keeps its totals
+//! for a concurrent update, and they would return into a document that another replica has created after removing that tombstone. So
+//! such a state names its latest creation, and a merge drops the totals of earlier ones. A number that was written for an earlier
+//! creation stays, and has seen none of the present totals.
 
 use std::ops::Range;
 
 use super::super::{FieldKind, Pointer, Refusal, Stamp};
 use super::patch::{Write, operations};
 use super::register::{Content, Register};
-use super::{DocumentState, fixed, render};
+use super::{DocumentState, Parts, fixed, render};
 
 /// Whether a total or an offset is so small that no sum of them overflows. A state has far fewer than 2^30 registers.
 pub(super) const fn is_in_range(amount: i128) -> bool {
@@ -27,8 +29,13 @@ fn sum_of_totals(own: &[Register<'_>]) -> i128 {
 }
 
 pub(super) fn offset(own: &[Register<'_>]) -> Option<i128> {
-    own.iter()
-        .find_map(|register| if let Content::Offset(offset) = register.content { Some(offset) } else { None })
+    own.iter().find_map(|register| {
+        if let Content::Offset { number, seen } = register.content {
+            Some(i128::from(number) - seen)
+        } else {
+            None
+        }
+    })
 }
 
 /// The value of a counter with these registers at its path.
@@ -56,6 +63,29 @@ impl DocumentState {
     }
 }
 
+impl Parts<'_> {
+    /// Drops the totals from before a creation, unless the state knows that one or a later one.
+    pub(super) fn begin_totals(&mut self, created: Stamp) {
+        if created <= self.created {
+            return;
+        }
+        self.created = created;
+        self.registers.retain(|register| !register.is_total());
+        for register in &mut self.registers {
+            if let Content::Offset { seen, .. } = &mut register.content {
+                *seen = 0;
+            }
+        }
+    }
+
+    /// Whether the state has anything that only the readers of totals read.
+    pub(super) fn has_totals(&self) -> bool {
+        let is_of_totals =
+            |it: &Register<'_>| matches!(it.content, Content::Total(_) | Content::Offset { .. });
+        self.created != Stamp::ZERO || self.registers.iter().any(is_of_totals)
+    }
+}
+
 impl Write<'_, '_> {
     /// Writes a number or `$add` to a counter.
     pub(super) fn counter(&mut self, path: &str, at: Range<usize>, text: &str) -> Result<(), Refusal> {
@@ -72,13 +102,14 @@ impl Write<'_, '_> {
             plain.map_err(|()| wrong())?;
             operations(text, ["$add"]).and_then(|[number]| fixed::read(number?)).ok_or_else(wrong)?.into()
         } else {
-            let number = i128::from(fixed::read(text).ok_or_else(wrong)?);
+            let number = fixed::read(text).ok_or_else(wrong)?;
             if has_totals {
-                let offset = Some(number - sum_of_totals(stored)).filter(|it| is_in_range(*it));
-                self.put(path, Content::Offset(offset.ok_or_else(overflow)?));
+                let seen = Some(sum_of_totals(stored)).filter(|it| is_in_range(*it)).ok_or_else(overflow)?;
+                self.put(path, Content::Offset { number, seen });
                 return Ok(());
             }
-            number - plain.ok().flatten().and_then(fixed::read).map_or_else(|| value(own), i128::from)
+            i128::from(number)
+                - plain.ok().flatten().and_then(fixed::read).map_or_else(|| value(own), i128::from)
         };
         if has_totals {
             let total = added

@@ -8,7 +8,7 @@
 //!
 //! Since version 4 of the protocol, a leaf may be an object, and the time of the latest collected removal follows, if there is one.
 //! Since version 6, the exact vectors follow that time if they list more lives than the vectors in front.
-//! Since version 7, a register may be a total or an offset.
+//! Since version 7, a register may be a total or an offset, and a state without an epoch may have its creation in the epoch's place.
 
 use std::borrow::Cow;
 
@@ -29,6 +29,9 @@ pub(super) struct Parts<'a> {
     /// If deletions win: the stamp that started the current life of the document; for a tombstone, that of
     /// the deletion.
     pub(super) epoch: Stamp,
+    /// If updates win and there are counters: the latest put that found no document, or a later deletion of the collection. The
+    /// totals count from there.
+    pub(super) created: Stamp,
     /// All writes that the state has merged, even if later ones replaced them.
     pub(super) seen: ExactVector,
     /// If updates win: the writes that deletions have seen.
@@ -54,11 +57,17 @@ enum Epoch {
     At(Writer, u64),
     /// The first of the stamps.
     First,
+    /// No epoch, but [`Parts::created`].
+    Created(Writer, u64),
+    /// The same, and it is the first of the stamps.
+    CreatedFirst,
 }
 
 impl Epoch {
-    fn of(epoch: Stamp, stamps: &[Stamp]) -> Self {
+    fn of(&Parts { epoch, created, .. }: &Parts<'_>, stamps: &[Stamp]) -> Self {
         match stamps.first() {
+            Some(first) if created != Stamp::ZERO && created == *first => Self::CreatedFirst,
+            _ if created != Stamp::ZERO => Self::Created(created.writer, created.time),
             _ if epoch == Stamp::ZERO => Self::Zero,
             Some(first) if epoch == *first => Self::First,
             _ => Self::At(epoch.writer, epoch.time),
@@ -67,11 +76,19 @@ impl Epoch {
 
     fn stamp(&self, stamps: &[(Writer, u64)]) -> Option<Stamp> {
         let (writer, time) = match *self {
-            Self::Zero => return Some(Stamp::ZERO),
+            Self::Zero | Self::Created(..) | Self::CreatedFirst => return Some(Stamp::ZERO),
             Self::At(writer, time) => (writer, time),
             Self::First => *stamps.first()?,
         };
         Some(Stamp { time, writer })
+    }
+
+    fn created(&self, stamps: &[(Writer, u64)]) -> Option<Stamp> {
+        match *self {
+            Self::Zero | Self::At(..) | Self::First => Some(Stamp::ZERO),
+            Self::Created(writer, time) => Some(Stamp { time, writer }),
+            Self::CreatedFirst => Self::First.stamp(stamps),
+        }
     }
 }
 
@@ -85,7 +102,9 @@ enum Slot<'a> {
     Sibling(&'a str),
     Element(&'a str),
     Total(i128),
-    Offset(i128),
+    /// An offset that has seen no totals.
+    Number(i64),
+    Offset(i64, i128),
 }
 
 /// The part before the registers, and whether they start with a root, as those of a document do.
@@ -137,7 +156,9 @@ fn take_vector(bytes: &[u8]) -> Option<(VersionVector, &[u8])> {
 /// The encoding of a state that one put has made, with another stamp for that put. Only the list of stamps names it.
 pub(super) fn restamp(bytes: &[u8], stamp: Stamp) -> Option<Vec<u8>> {
     // Two empty vectors follow the epoch, and then the length of the list.
-    let (Epoch::Zero | Epoch::First, [0, 0, 1, list @ ..]) = postcard::take_from_bytes(bytes).ok()? else {
+    let (Epoch::Zero | Epoch::First | Epoch::CreatedFirst, [0, 0, 1, list @ ..]) =
+        postcard::take_from_bytes(bytes).ok()?
+    else {
         return None;
     };
     let (_, registers) = postcard::take_from_bytes::<(Writer, u64)>(list).ok()?;
@@ -156,6 +177,7 @@ impl<'a> Parts<'a> {
             if rest.is_empty() { (0, rest) } else { postcard::take_from_bytes(rest).ok()? };
         let stamp = |(writer, time)| Stamp { time, writer };
         let epoch = layout.epoch.stamp(&layout.stamps)?;
+        let created = layout.epoch.created(&layout.stamps)?;
         let stamps = layout.stamps.iter().copied().map(stamp);
         let (seen, deleted) = if rest.is_empty() {
             let mut seen = implied(epoch, &layout.deleted, stamps);
@@ -176,17 +198,22 @@ impl<'a> Parts<'a> {
                 Slot::Set => Content::Set,
                 Slot::Contribution(sum) => Content::Contribution(sum),
                 Slot::Total(sum) => Content::Total(sum),
-                Slot::Offset(offset) => Content::Offset(offset),
+                Slot::Number(number) => Content::Offset { number, seen: 0 },
+                Slot::Offset(number, seen) => Content::Offset { number, seen },
                 Slot::Sibling(text) => Content::Sibling(Cow::Borrowed(text)),
                 Slot::Element(text) => Content::Element(Cow::Borrowed(text)),
             };
             registers.push(Register { path: Cow::Borrowed(path), stamp, content });
         }
-        Some(Self { epoch, seen, deleted, registers, collected })
+        Some(Self { epoch, created, seen, deleted, registers, collected })
     }
 
     /// The only valid encoding of the state.
     pub(super) fn encode(&self) -> Vec<u8> {
+        debug_assert!(
+            self.epoch == Stamp::ZERO || self.created == Stamp::ZERO,
+            "an epoch tells the creation"
+        );
         let stamps = self.stamps();
         let [seen, deleted]: [VersionVector; 2] = [&self.seen, &self.deleted].map(|it| it.clone().listing());
         let implied = implied(self.epoch, &deleted, stamps.iter().copied());
@@ -201,7 +228,7 @@ impl<'a> Parts<'a> {
             (&*register.path, nth as u32, Slot::from(&register.content))
         });
         let layout = Layout {
-            epoch: Epoch::of(self.epoch, &stamps),
+            epoch: Epoch::of(self, &stamps),
             seen_beyond,
             deleted,
             registers: registers.collect(),
@@ -252,6 +279,7 @@ impl<'a> Parts<'a> {
             && merge((self.registers.clone(), &self.seen), (Vec::new(), &ExactVector::default()))
                 == self.registers
             && self.seen.includes(&self.deleted)
+            && self.created <= self.seen.latest()
             && self.collected <= self.seen.latest().time
     }
 }
@@ -266,7 +294,9 @@ fn is_sound(register: &Register<'_>) -> bool {
         Content::Removed | Content::Object | Content::Set | Content::Contribution(_) => {
             return above < DEPTH_MAX;
         }
-        Content::Total(sum) | Content::Offset(sum) => return above < DEPTH_MAX && is_in_range(*sum),
+        Content::Total(sum) | Content::Offset { seen: sum, .. } => {
+            return above < DEPTH_MAX && is_in_range(*sum);
+        }
     };
     (may_be_object || !text.starts_with('{'))
         && Json::parse(text).is_ok_and(|json| json.as_str() == text && above + json.depth() < DEPTH_MAX)
@@ -281,7 +311,8 @@ impl<'a> From<&'a Content<'_>> for Slot<'a> {
             Content::Set => Self::Set,
             Content::Contribution(sum) => Self::Contribution(*sum),
             Content::Total(sum) => Self::Total(*sum),
-            Content::Offset(offset) => Self::Offset(*offset),
+            Content::Offset { number, seen: 0 } => Self::Number(*number),
+            Content::Offset { number, seen } => Self::Offset(*number, *seen),
             Content::Sibling(text) => Self::Sibling(text),
             Content::Element(text) => Self::Element(text),
         }

@@ -41,6 +41,10 @@ impl DocumentState {
             return (self.epoch() > deletion).then(|| self.clone());
         }
         let mut parts = self.parts();
+        // An offset would lack the totals of the states that the deletion discards.
+        if parts.has_totals() {
+            parts.begin_totals(deletion);
+        }
         parts
             .registers
             .retain(|register| register.stamp > deletion || register.path.is_empty() || is_name(register));
@@ -53,7 +57,7 @@ impl Parts<'_> {
     fn adopt_epoch(&mut self) {
         debug_assert_eq!(self.epoch, Stamp::ZERO);
         if self.is_alive() {
-            self.epoch = self.put_at();
+            (self.epoch, self.created) = (self.put_at(), Stamp::ZERO);
             return;
         }
         let deletion = self.seen.latest();

@@ -47,7 +47,7 @@ use self::patch::Write;
 use self::register::{Content, Register, merge};
 use super::pointer::is_within;
 use super::vector::ExactVector;
-use super::{Deletes, DocumentId, Limits, Pointer, Refusal, Schema, Stamp, VersionVector};
+use super::{Deletes, DocumentId, FieldKind, Limits, Pointer, Refusal, Schema, Stamp, VersionVector};
 
 /// The state of a document, alive or deleted, in canonical form: equal states have equal bytes.
 #[derive(Clone, Eq, Hash, PartialEq)]
@@ -87,6 +87,8 @@ impl DocumentState {
         // If updates win, a tombstone with an epoch stems from a schema that has lost against a concurrent one.
         if !parts.is_alive() && (writing.schema.deletes() == Deletes::Win || parts.epoch != Stamp::ZERO) {
             parts.begin(writing.stamp);
+        } else if !parts.is_alive() && (writing.has_counters_with_totals() || parts.has_totals()) {
+            parts.begin_totals(writing.stamp);
         }
         let mut write = writing.over(&parts, true);
         write.writes.push(Register::new("", writing.stamp, Content::Object));
@@ -403,6 +405,10 @@ impl<'s> WriteContext<'s> {
         }
     }
 
+    fn has_counters_with_totals(&self) -> bool {
+        !self.has_earlier_counters && self.schema.fields().any(|(_, kind)| kind == FieldKind::Counter)
+    }
+
     fn over<'a>(&self, parts: &'s Parts<'a>, null_is_value: bool) -> Write<'a, 's> {
         let stored = &parts.registers[..];
         let &Self { id, schema, limits, stamp, has_past, has_earlier_rules, has_earlier_counters, replaced } =
@@ -411,7 +417,7 @@ impl<'s> WriteContext<'s> {
             id,
             schema,
             has_earlier_rules,
-            may_begin_totals: !has_earlier_counters && parts.epoch != Stamp::ZERO,
+            may_begin_totals: !has_earlier_counters,
             replaced,
             limits,
             stamp,
@@ -475,13 +481,16 @@ impl<'a> Parts<'a> {
         if one.epoch != other.epoch {
             return Self { seen, ..if one.epoch > other.epoch { one } else { other } };
         }
+        let created = one.created.max(other.created);
+        one.begin_totals(created);
+        other.begin_totals(created);
         one.follow_collection(&other);
         other.follow_collection(&one);
         let collected = one.collected.max(other.collected);
         let mut deleted = one.deleted;
         deleted.join(&other.deleted);
         let registers = merge((one.registers, &one.seen), (other.registers, &other.seen));
-        Self { epoch: one.epoch, seen, deleted, registers, collected }
+        Self { epoch: one.epoch, created, seen, deleted, registers, collected }
     }
 
     /// Adds a write to the seen ones.

@@ -103,7 +103,7 @@ impl<'a, 's> Write<'a, 's> {
         }
         let own = self.before[at.clone()].iter().take_while(|register| register.path.len() == path.len());
         match own.last().map(|register| &register.content) {
-            Some(Content::Contribution(_) | Content::Offset(_)) => Some(FieldKind::Counter),
+            Some(Content::Contribution(_) | Content::Offset { .. }) => Some(FieldKind::Counter),
             Some(Content::Set | Content::Element(_)) => Some(FieldKind::Set),
             _ => declared.or_else(|| self.replaced?.kind(path).filter(|it| *it != FieldKind::MultiValue)),
         }
@@ -120,7 +120,7 @@ impl<'a, 's> Write<'a, 's> {
     /// The plain value from which an operation continues, if the field has one. The error is a value of another type.
     pub(super) fn plain_start(&self, at: &Range<usize>, kind: FieldKind) -> Result<Option<&'s str>, ()> {
         let fits = |content: &Content<'_>| match kind {
-            FieldKind::Counter => matches!(content, Content::Contribution(_) | Content::Offset(_)),
+            FieldKind::Counter => matches!(content, Content::Contribution(_) | Content::Offset { .. }),
             _ => matches!(content, Content::Set | Content::Element(_)),
         };
         let visible = self.before[at.clone()].iter().filter(|register| register.is_visible());

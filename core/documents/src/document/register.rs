@@ -35,10 +35,10 @@ pub(super) enum Content<'a> {
     Set,
     /// The sum that one writer has added to a counter since the last value that it has seen there, in millionths.
     Contribution(i64),
-    /// The sum that one writer has added to a counter in this life of the document. It shows nothing by itself.
+    /// The sum that one writer has added to a counter since the creation of the document. It shows nothing by itself.
     Total(i128),
-    /// The number that a counter was set to, minus the totals that the writer has seen.
-    Offset(i128),
+    /// The number that a counter was set to, and the sum of the totals that the writer has seen. Their difference is the offset.
+    Offset { number: i64, seen: i128 },
     /// One of several concurrent values. Its stamp is its dot.
     Sibling(Cow<'a, str>),
     /// An element of a set. Its stamp is its dot. An element that was added twice concurrently has two.
@@ -111,7 +111,7 @@ impl Content<'_> {
         match self {
             // The last register of a path decides what it shows, so totals come first.
             Content::Total(_) => 0,
-            Content::Removed | Content::Object | Content::Leaf(_) | Content::Offset(_) => VALUE_SLOT,
+            Content::Removed | Content::Object | Content::Leaf(_) | Content::Offset { .. } => VALUE_SLOT,
             Content::Set => 2,
             Content::Contribution(_) => 3,
             Content::Sibling(_) => 4,
@@ -128,7 +128,7 @@ impl Content<'_> {
             | Content::Set
             | Content::Contribution(_)
             | Content::Total(_)
-            | Content::Offset(_) => "",
+            | Content::Offset { .. } => "",
         }
     }
 
@@ -139,7 +139,10 @@ impl Content<'_> {
             Content::Object => hasher.update(b"{}"),
             Content::Set => hasher.update(b"set"),
             Content::Contribution(sum) => hasher.update(&sum.to_le_bytes()),
-            Content::Total(sum) | Content::Offset(sum) => hasher.update(&sum.to_le_bytes()),
+            Content::Total(sum) => hasher.update(&sum.to_le_bytes()),
+            Content::Offset { number, seen } => {
+                hasher.update(&number.to_le_bytes()).update(&seen.to_le_bytes())
+            }
             Content::Leaf(text) | Content::Sibling(text) | Content::Element(text) => {
                 hasher.update(text.as_bytes())
             }

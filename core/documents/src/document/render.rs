@@ -88,7 +88,7 @@ fn push_value(out: &mut String, registers: &[Register<'_>], length: usize) -> bo
         None | Some(Content::Removed | Content::Total(_)) => return false,
         Some(Content::Object) => out.push_str("{}"),
         Some(Content::Leaf(text) | Content::Sibling(text)) => out.push_str(text),
-        Some(Content::Contribution(_) | Content::Offset(_)) => {
+        Some(Content::Contribution(_) | Content::Offset { .. }) => {
             out.push_str(&fixed::write(counter::value(own)))
         }
         Some(Content::Set | Content::Element(_)) => push_set(out, own),

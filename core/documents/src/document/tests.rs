@@ -219,6 +219,25 @@ fn where_deletes_yield_an_update_keeps_the_whole_document() {
 }
 
 #[test]
+fn where_deletes_yield_the_additions_in_a_tombstone_count_only_for_its_own_document() {
+    let schema = schema(Deletes::YieldToUpdates);
+    let (mut one, mut other) = pair(&schema, r#"{"c":100}"#);
+    one.patch(10, r#"{"c":{"$add":5}}"#).unwrap();
+    meet(&mut one, &mut other);
+    one.delete(20).unwrap();
+    let (mut revived, mut unaware) = (one.clone(), other.clone());
+    unaware.patch(30, r#"{"c":{"$add":1}}"#).unwrap();
+    meet(&mut revived, &mut unaware);
+    assert_eq!(revived.shows(), r#"{"c":106}"#);
+    // The other replica has removed the tombstone.
+    meet(&mut one, &mut other);
+    other.state = None;
+    other.put(40, r#"{"c":7}"#);
+    meet(&mut one, &mut other);
+    assert_eq!(one.shows(), r#"{"c":7}"#);
+}
+
+#[test]
 fn counters_add_up_what_every_replica_added() {
     let (mut one, mut other) = pair(&schema(Deletes::Win), r#"{"c":1.5}"#);
     one.patch(10, r#"{"c":{"$add":2}}"#).unwrap();

@@ -44,9 +44,11 @@ struct Write {
     life: Option<usize>,
     /// Whether it has removed `a`.
     removes: bool,
-    /// Whether it is a put that knows `n` to be a counter, in a document with a life.
+    /// If updates win: the latest put that had found no document, or a later deletion of the collection, as far as it knew.
+    creation: Option<usize>,
+    /// Whether it is a put that knows `n` to be a counter.
     sets_counter: bool,
-    /// The sum of its writer for `n` since the latest put, if it has written a counter in any other way.
+    /// If it is an addition, the sum of its writer for `n` since the latest put.
     total: Option<i64>,
     /// Whether it has added to a plain number.
     continues_number: bool,
@@ -85,6 +87,13 @@ impl Spec {
         (life, left.into_iter().filter(|write| self.0[*write].life == life).collect())
     }
 
+    /// The creation to which the additions of a document without a life must belong.
+    fn creation(&self, known: &Known) -> Option<usize> {
+        let (life, writes) = self.of_life(known);
+        let created = writes.iter().filter_map(|write| self.0[*write].creation).max();
+        created.max(self.latest(known, |write| write.op == Op::Drop)).filter(|_| life.is_none())
+    }
+
     /// The latest total of each writer since the latest put.
     fn totals(&self, writes: &Known) -> BTreeMap<usize, i64> {
         let since = writes.range(self.latest(writes, |write| write.op == Op::Put).unwrap_or(0)..);
@@ -115,14 +124,19 @@ impl Spec {
         let since: Known = writes.range(put.unwrap_or(0)..).copied().collect();
         let totals = self.totals(&writes);
         let (has_number, added) = match self.number_of_counter(&writes) {
-            // The latest number replaces all that its write had seen. Each other addition counts, whether earlier or later.
+            // The latest number replaces all that its write had seen. Each other addition to the same creation counts, whether
+            // earlier or later.
             Some(put) => {
-                (true, (&writes - &put.past).iter().filter(|it| self.0[**it].op == Op::Add).count() as i64)
+                let counts = |write: &&Write| write.op == Op::Add && write.creation == self.creation(known);
+                (
+                    true,
+                    (&writes - &put.past).iter().map(|write| &self.0[*write]).filter(counts).count() as i64,
+                )
             }
             None => {
                 let is_continued =
                     totals.is_empty() || since.iter().any(|write| self.0[*write].continues_number);
-                (put.is_some_and(|put| self.0[put].total.is_none()) && is_continued, totals.values().sum())
+                (put.is_some() && is_continued, totals.values().sum())
             }
         };
         let count = added + if has_number { PUT_COUNT } else { 0 };
@@ -173,19 +187,20 @@ impl Spec {
             && (schema != Some(Kind::Yielding) || life.is_some());
         let has = |field: &str| shown.as_ref().is_some_and(|shown| shown.contains_key(field));
         let life = if begins_life { Some(self.next()) } else { life };
-        let puts_counter = op == Op::Put && schema != Some(Kind::Plain);
+        let creates = op == Op::Put && shown.is_none() && life.is_none();
         let write = Write {
             op,
             writer,
             past: known.clone(),
             life,
             removes: op == Op::Null && has("a"),
-            sets_counter: puts_counter && life.is_some(),
-            total: match op {
-                Op::Put if puts_counter && life.is_none() => Some(PUT_COUNT),
-                Op::Add => Some(totals.get(&writer).unwrap_or(&0) + 1),
-                _ => None,
+            creation: if creates {
+                Some(self.next())
+            } else {
+                self.creation(known).filter(|_| life.is_none())
             },
+            sets_counter: op == Op::Put && schema != Some(Kind::Plain),
+            total: (op == Op::Add).then(|| totals.get(&writer).unwrap_or(&0) + 1),
             continues_number: op == Op::Add
                 && totals.is_empty()
                 && has("n")

@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_contract::Json;
-use seedbed_core_documents::Deletes;
 
 use super::{Document, Write, WriteId, Writes};
 use crate::operations::{
@@ -44,7 +43,7 @@ pub(super) enum Value {
     Absent,
     Object,
     Json(String),
-    /// The number of a counter. Each change that it has not seen counts, even an undone one.
+    /// The number of a counter. Each change of the latest creation that it has not seen counts, even an undone one.
     Counter {
         quarters: i32,
     },
@@ -55,14 +54,15 @@ pub(super) enum Value {
 pub(super) struct Fact<'a> {
     write: WriteId,
     past: &'a Writes,
+    creation: Option<WriteId>,
     pub(super) path: Path,
     pub(super) effect: &'a Effect,
 }
 
 impl Write {
     pub(super) fn facts(&self) -> impl Iterator<Item = Fact<'_>> {
-        let (write, past) = (self.stamp.into(), &self.past);
-        self.effects.iter().map(move |(path, effect)| Fact { write, past, path, effect })
+        let (write, past, creation) = (self.stamp.into(), &self.past, self.creation);
+        self.effects.iter().map(move |(path, effect)| Fact { write, past, creation, path, effect })
     }
 }
 
@@ -88,7 +88,8 @@ impl Fact<'_> {
 #[derive(Default)]
 pub(super) struct Fields<'a> {
     standing: Vec<Fact<'a>>,
-    all: Vec<Fact<'a>>,
+    /// All effects on the latest creation of the document.
+    of_creation: Vec<Fact<'a>>,
 }
 
 impl<'a> Fields<'a> {
@@ -99,7 +100,11 @@ impl<'a> Fields<'a> {
             |fact: &Fact<'a>| facts.iter().any(|other| other.repeats(fact) && !is_undone(other));
         let content = facts.iter().filter(|fact| fact.effect.is_content());
         let standing = content.filter(|fact| !is_undone(fact) || is_repeated(fact)).copied().collect();
-        Self { standing, all: facts }
+        let creation = facts.iter().filter_map(|fact| fact.creation).max();
+        Self {
+            standing,
+            of_creation: facts.iter().filter(|fact| fact.creation == creation).copied().collect(),
+        }
     }
 
     pub(super) fn document(&self, key: Key) -> Document {
@@ -148,8 +153,10 @@ impl<'a> Fields<'a> {
             |fact: &Fact<'_>| if let Effect::Count { quarters, .. } = fact.effect { *quarters } else { 0 };
         let from_number = |number: &Fact<'_>| {
             let &Effect::Overwrite(Value::Counter { quarters }) = number.effect else { return None };
-            let unseen =
-                self.all.iter().filter(|fact| fact.path == path && !number.past.contains(&fact.write));
+            let unseen = self
+                .of_creation
+                .iter()
+                .filter(|fact| fact.path == path && !number.past.contains(&fact.write));
             Some(quarters + unseen.map(change).sum::<i32>())
         };
         self.at(path).find_map(from_number).unwrap_or_else(|| self.at(path).map(change).sum())
@@ -164,23 +171,18 @@ impl<'a> Fields<'a> {
 }
 
 /// The effects of a put: it empties the document, and then patches it.
-pub(super) fn put(edits: &Edits, deletes: Deletes) -> Vec<(Path, Effect)> {
+pub(super) fn put(edits: &Edits) -> Vec<(Path, Effect)> {
     let mut effects = vec![("", Effect::Overwrite(Value::Object))];
-    effects.extend(Fields::default().patch(edits, deletes, |_| false));
+    effects.extend(Fields::default().patch(edits, |_| false));
     effects
 }
 
 impl Fields<'_> {
     /// The effects of a patch by a replica that shows these fields.
-    pub(super) fn patch(
-        &self,
-        edits: &Edits,
-        deletes: Deletes,
-        is_own: impl Fn(WriteId) -> bool,
-    ) -> Vec<(Path, Effect)> {
+    pub(super) fn patch(&self, edits: &Edits, is_own: impl Fn(WriteId) -> bool) -> Vec<(Path, Effect)> {
         let mut effects = Vec::new();
         for (&path, edit) in edits {
-            effects.extend(self.edit(path, edit, deletes, &is_own).into_iter().map(|effect| (path, effect)));
+            effects.extend(self.edit(path, edit, &is_own).into_iter().map(|effect| (path, effect)));
         }
         // RFC 7396: whatever a patch writes as an object is an object afterwards. Inner ones come first.
         let ensured =
@@ -199,18 +201,12 @@ impl Fields<'_> {
         let is_removed =
             |inner| edits.iter().any(|(outer, edit)| matches!(edit, Edit::Remove) && is_within(inner, outer));
         let standing = self.standing.iter().filter(|fact| !is_removed(fact.path)).copied().collect();
-        let kept = Fields { standing, all: Vec::new() };
+        let kept = Fields { standing, of_creation: Vec::new() };
         kept.is_object(path)
             || effects.iter().any(|(inner, effect)| is_within(inner, path) && effect.is_content())
     }
 
-    fn edit(
-        &self,
-        path: Path,
-        edit: &Edit,
-        deletes: Deletes,
-        is_own: impl Fn(WriteId) -> bool,
-    ) -> Vec<Effect> {
+    fn edit(&self, path: Path, edit: &Edit, is_own: impl Fn(WriteId) -> bool) -> Vec<Effect> {
         let count = |quarters| {
             let counts = self.at(path).filter(|fact| matches!(fact.effect, Effect::Count { .. }));
             let repeats = counts.map(|fact| fact.write).filter(|write| is_own(*write)).collect();
@@ -231,10 +227,7 @@ impl Fields<'_> {
             Edit::Assign(value) => vec![Effect::Overwrite(Value::Json(value.clone()))],
             Edit::EnsureObject => Vec::new(),
             Edit::AddToCounter { quarters } => count(*quarters),
-            &Edit::SetCounter { quarters } => match deletes {
-                Deletes::Win => vec![Effect::Overwrite(Value::Counter { quarters })],
-                Deletes::YieldToUpdates => count(quarters - self.count(path)),
-            },
+            &Edit::SetCounter { quarters } => vec![Effect::Overwrite(Value::Counter { quarters })],
             Edit::ChangeSet { add, remove } => change_set(add - remove, remove.clone()),
             Edit::ReplaceSet(elements) => {
                 let shown = self.elements(path);

@@ -77,6 +77,8 @@ struct Write {
     kind: Kind,
     /// If deletions win, the creation or deletion with which this life of the document began.
     life: Option<WriteId>,
+    /// If updates win, the latest creation that its replica knew.
+    creation: Option<WriteId>,
     effects: Vec<(Path, Effect)>,
 }
 
@@ -122,16 +124,19 @@ impl History {
             other.replica == write.replica && (other.life == write.life || has_earlier_lives)
         };
         let (kind, effects) = match operation {
-            Operation::Put(edits) if self.exists(&past) => {
-                (Kind::Replacement, fields::put(edits, self.deletes))
-            }
-            Operation::Put(edits) => (Kind::Creation, fields::put(edits, self.deletes)),
-            Operation::Patch(edits) => (Kind::Patch, self.fields(&past).patch(edits, self.deletes, is_own)),
+            Operation::Put(edits) if self.exists(&past) => (Kind::Replacement, fields::put(edits)),
+            Operation::Put(edits) => (Kind::Creation, fields::put(edits)),
+            Operation::Patch(edits) => (Kind::Patch, self.fields(&past).patch(edits, is_own)),
             Operation::Delete => (Kind::Deletion, Vec::new()),
         };
         let begins_life = self.deletes == Deletes::Win && matches!(kind, Kind::Creation | Kind::Deletion);
         let life = if begins_life { Some(write) } else { self.life(&past) };
-        let earlier = self.writes.insert(write, Write { stamp, past, kind, life, effects });
+        let creation = match (self.deletes, kind) {
+            (Deletes::Win, _) => None,
+            (_, Kind::Creation) => Some(write),
+            _ => past.iter().filter_map(|write| self.writes[write].creation).max(),
+        };
+        let earlier = self.writes.insert(write, Write { stamp, past, kind, life, creation, effects });
         assert!(earlier.is_none(), "two writes have the stamp {stamp}");
     }
 

@@ -400,7 +400,8 @@ fn a_wait_refuses_the_task_of_a_hub_that_was_restored() {
     fixture.restore();
     let hub = Client::of(&fixture, 0, TOKEN);
     // The numbers jump, so that the lost ones stay unknown.
-    let first: u64 = hub.done("task submit --program say --value word=a").parse().expect("a number");
+    let first: u64 =
+        hub.done("task submit --program primes --argument 10 --validation none").parse().expect("a number");
     assert!(first > 1 && hub.run("task result 1").code == Some(1), "{first}");
     assert!(hub.done("task progress --wait").ends_with("1 of 1 tasks have ended: 1 validated"));
     assert_eq!(hub.send("GET /api/v1/summary", "").1["skipped"], json!([[0, first]]));

@@ -1,6 +1,6 @@
 //! The methods by which an embedding protocol changes the machine or the members, or bootstraps a group.
 
-use seedbed_contract::{Input, Machine, NodeId, Protocol, Time};
+use seedbed_contract::{Duration, Input, Machine, NodeId, Protocol, Time};
 use seedbed_core_elections::raft::{self, Position};
 
 use super::disk::generation_tag;
@@ -20,12 +20,14 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The latest time at which a majority is known to have followed this leader, by its steady clock. No successor was elected before.
+    /// If this node leads, how far its machine may lag: it has applied all that any leader wrote longer ago than this.
     #[must_use]
-    pub fn followed_at(&self, now: Time) -> Option<Time> {
-        // The only voter sends no heartbeats.
+    pub fn staleness(&self, now: Time) -> Option<Duration> {
+        // The only voter sends no heartbeats. Otherwise, no successor was elected before a majority last followed this leader.
         let is_alone = self.leads() && self.members().electorate().ids() == [self.me];
-        if is_alone { Some(now) } else { self.raft.followed_at() }
+        let followed_at = if is_alone { now } else { self.raft.followed_at()? };
+        let unapplied = self.log.get(self.state.at.index + 1).map(|entry| self.clock(now).since(entry.at));
+        Some(now.since(followed_at).max(unapplied.unwrap_or_default()))
     }
 
     /// Starts a new group from a machine that has a state, but no log yet. `now` is the log's clock.

@@ -32,6 +32,11 @@ impl Bench {
         self.eyes.probe.holds("one-run-at-a-time", &self.world)
     }
 
+    fn busy_worker(&self) -> u32 {
+        let worker = |node: &u32| self.world.state(NodeId(*node)).and_then(Cluster::worker);
+        [1, 2].into_iter().find(|node| worker(node).is_some_and(|it| it.running() == 1)).unwrap()
+    }
+
     fn begun_runs(&self) -> u64 {
         self.eyes.probe.cases("one-run-at-a-time").unwrap()
     }
@@ -73,17 +78,29 @@ fn a_run_has_no_permit_left_when_another_replaces_it() {
         let mut bench = farm(version, 1, 2, 0);
         bench.ask(program(200_000), ms(1), 1);
         bench.run_for(secs(1));
-        let is_busy = |node: &u32| {
-            let worker = bench.world.state(NodeId(*node)).and_then(Cluster::worker);
-            worker.is_some_and(|worker| worker.running() == 1)
-        };
-        let busy = [1, 2].into_iter().find(is_busy).unwrap();
+        let busy = bench.busy_worker();
         bench.act(cut(1, &[0], &[busy]));
         bench.act(cut(2, &[busy], &[0]));
         bench.run_for(secs(60));
         assert!(bench.settle(secs(300)));
         assert_eq!((bench.begun_runs(), bench.has_one_run_at_a_time()), (2, is_safe));
     }
+}
+
+/// The hub has written the loss of the worker, and cannot commit it. Later entries keep the wait for the run from showing a stall.
+#[test]
+fn a_hub_whose_disk_hangs_renews_no_permit() {
+    let mut bench = farm(Cluster::VERSION, 1, 2, 0);
+    bench.ask(program(200_000), ms(1), 1);
+    bench.run_for(secs(1));
+    let busy = bench.busy_worker();
+    bench.act(Action::DiskStall { node: NodeId(0), lasts: secs(70) });
+    bench.act(cut(1, &[busy], &[0]));
+    bench.ask(Submissions { program: Some("unknown".into()), ..program(1) }, ms(100), 700);
+    bench.run_for(secs(7));
+    bench.act(Action::Calm { number: 1 });
+    bench.run_for(secs(80));
+    assert_eq!((bench.begun_runs(), bench.has_one_run_at_a_time()), (2, true));
 }
 
 #[test]

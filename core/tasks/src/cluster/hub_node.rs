@@ -755,10 +755,6 @@ impl HubNode {
         if !leads {
             return;
         }
-        if cx.version >= TERMS_AND_PERMITS {
-            // A new life of the worker knows no term.
-            self.greeted.remove(&node(worker));
-        }
         let hub = self.log.machine().hub();
         self.watch.begin(worker, cx.now, hub.rules());
         let is_barred = hub.book().standing(worker).blacklisted;
@@ -767,6 +763,11 @@ impl HubNode {
             _ => Message::Refused { worker, is_barred },
         };
         cx.send_now(node(worker), message);
+        if cx.version >= TERMS_AND_PERMITS {
+            // A new life knows no term, and perhaps not even the version. It must know both before its first assignment.
+            self.announce_lead(node(worker), cx);
+            self.greeted.remove(&node(worker));
+        }
     }
 
     fn send(&mut self, outbox: Outbox, cx: &mut Cx<'_>) {

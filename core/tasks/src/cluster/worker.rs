@@ -21,9 +21,7 @@ use super::messages::{AssignedCopy, How, Job, JobOutcome, Message, Notice, Refus
 use super::parameters::{Config, WorkerSpec};
 use super::shipping::claim_origin;
 use super::shipping::origin::Origin;
-use super::upgrade::{
-    ANSWERED_COPIES_LEAVE, BUSY_WORKERS_RETURN, ONE_RUN_AT_A_TIME, ORDERLY_SHUTDOWN, TERMS_AND_PERMITS,
-};
+use super::upgrade::{ANSWERED_COPIES_LEAVE, BUSY_WORKERS_RETURN, ONE_RUN_AT_A_TIME, ORDERLY_SHUTDOWN};
 use super::{Cluster, Cx, HUB};
 use crate::call::{Call, stand_in};
 use crate::hub::{Capacity, CopyId, EarlierLives};
@@ -416,7 +414,7 @@ impl Worker {
             _ if message.is_order() && !self.takes_orders_from(from, cx) => self.ask_who_leads(from, cx),
             Message::LeadsWithoutTerm => {
                 // It may have an old copy of its log, and need results again. Since version 10, a permit shows that.
-                if cx.version < TERMS_AND_PERMITS {
+                if !self.needs_permits(cx) {
                     self.done.clear();
                 }
                 self.follow(from, cx);
@@ -480,9 +478,7 @@ impl Worker {
             if is_known || self.running.len() >= COPIES_MAX {
                 continue;
             }
-            if cx.version >= TERMS_AND_PERMITS
-                && (self.is_exclusive(&assignment.call) || self.may_have_run(copy))
-            {
+            if self.needs_permits(cx) && (self.is_exclusive(&assignment.call) || self.may_have_run(copy)) {
                 self.running.insert(copy);
                 unconfirmed.push(assignment);
             } else if !self.done.contains(&copy) {
@@ -763,6 +759,26 @@ mod tests {
                 assert_eq!(runs, from == HUB.0, "from {from} to {me}");
             }
         }
+    }
+
+    #[test]
+    fn a_run_whose_job_is_lost_is_stopped_after_its_time_limit() {
+        let mut bench = Bench::<Cluster>::new(Config::new(&Parameters::default(), 2).unwrap(), 1);
+        bench.start(Vec::new());
+        let (copy, begun) = (CopyId(1), bench.node.worker().unwrap().begun);
+        let call = Arc::new(Call::Program(ProgramCall::default(), Limits::default()));
+        let (data, ram, work) = Default::default();
+        let assignments = vec![AssignedCopy { copy, call, work, data, cores: 1, ram, terms: None }];
+        bench.hear(HUB.0, Message::Assign { begun, assignments });
+        let mut is_ending_after = |seconds| {
+            bench.pass(Duration::from_secs(seconds));
+            let (question, length) = (Question { begun, at: bench.now }, Duration::from_secs(30));
+            bench.hear(HUB.0, Message::Permit { question, length, granted: vec![copy], refused: Vec::new() });
+            bench.node.worker().unwrap().is_ending(copy)
+        };
+        // A minute and ten more, of which 30 s pass before the suspension.
+        assert!(!is_ending_after(0) && !is_ending_after(86_400));
+        assert_eq!((1..).find(|_| is_ending_after(10)), Some(63));
     }
 
     /// A simulated job continues after its revocation. Before the mend, the finished copy went on waiting for its data.

@@ -161,6 +161,11 @@ impl Launch<'_> {
             permit.renew();
         }
         let mut program = Program(start_with_huge_pages(&mut command).map_err(not_started)?);
+        if let Some(permit) = permit.as_ref().filter(|permit| permit.has_ended()) {
+            // The node was frozen during the start, so the watchdog has missed this process.
+            permit.kill_run();
+            return Err(Failure::NotStarted("its permit has ended meanwhile".into()));
+        }
         let mut watch = Watch::start(&mut program.0, self).map_err(not_watched)?;
 
         let interruption = self.supervise(Pid::from_child(&program.0), &mut watch, permit.as_ref(), job);

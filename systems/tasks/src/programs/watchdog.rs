@@ -22,32 +22,39 @@ use super::guardian::shell;
 /// The folder of the permits, in that of the runs.
 pub(super) const PERMITS: &str = "permits";
 
-/// `$0` is the folder of the permits. No permit is longer than 30 s, so one that ends later shows that the clock was set back.
+/// `$0` is the folder of the permits.
 ///
-/// `signals` has the state of each run. An earlier watchdog may have suspended runs, so the first round signals all. The guardian must stay
-/// awake, to end its run with the node. When the node dies, the system wakes suspended runs, so those are killed at once.
+/// - `signals` has the state of each run. An earlier watchdog may have suspended runs, so the first round signals all.
+/// - If the clock is set back, all permits are `void` until their next renewal.
+/// - The guardian must stay awake, to end its run with the node.
+/// - If the loop ends, as after a failed fork, the whole shell does, so that the node starts another.
+/// - When the node dies, the system wakes suspended runs, so those are killed at once.
 const WATCH_SCRIPT: &str = r#"trap '' HUP TERM
-has_ended() { [ "$now" -ge "$end" ] || [ "$end" -gt $((now + 32)) ]; }
-while sleep 1; do
-    before=${signals-unknown} signals= now=
-    for file in "$0"/*; do
-        read -r end group <"$file" || continue
-        run=${file##*/} now=$(date +%s) signal=CONT
-        has_ended && signal=STOP
-        signals="$signals $run:$signal"
-        case $signal:$before in
-        STOP:*" $run:STOP"*) ;;
-        STOP:*) { kill -STOP "-$group"; signal_run STOP "$run" "$group"; kill -CONT "$group"; } & ;;
-        CONT:*" $run:STOP"* | CONT:unknown) signal_run CONT "$run" "$group" & ;;
-        esac
+{
+    trap 'kill -9 0' EXIT
+    while sleep 1; do
+        before=${signals-unknown} signals= last=${now:-0} now=
+        for file in "$0"/*; do
+            read -r end group <"$file" || continue
+            run=${file##*/} now=${now:-$(date +%s)} signal=CONT
+            [ "$now" -ge "$last" ] || void="$void $run:$end"
+            case $void in *" $run:$end"*) end=0 ;; esac
+            [ "$now" -lt "$end" ] || signal=STOP
+            signals="$signals $run:$signal"
+            case $signal:$before in
+            STOP:*" $run:STOP"*) ;;
+            STOP:*) { kill -STOP "-$group"; signal_run STOP "$run" "$group"; kill -CONT "$group"; } & ;;
+            CONT:*" $run:STOP"* | CONT:unknown) signal_run CONT "$run" "$group" & ;;
+            esac
+        done
+        wait
     done
-    wait
-done &
+} &
 read _
 kill -9 $!
 now=$(date +%s)
 for file in "$0"/*; do
-    read -r end group <"$file" && has_ended && { kill -9 "-$group"; signal_run KILL "${file##*/}" "$group"; } &
+    read -r end group <"$file" && [ "$now" -ge "$end" ] && { kill -9 "-$group"; signal_run KILL "${file##*/}" "$group"; } &
 done
 wait
 kill -9 0"#;

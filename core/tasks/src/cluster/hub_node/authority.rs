@@ -1,8 +1,8 @@
 //! What the leading hub tells workers of its right to give orders: its term, and the permits of their runs.
 //!
 //! A permit lets a run act for a time that counts from the worker's question. That is safe, because the hub waits longer for a run that it
-//! has given up, and each new leader begins that wait anew. A permit needs no entry in the log: this hub has not applied the loss of the run,
-//! and no successor was elected before a majority last followed it.
+//! has given up, and each new leader begins that wait anew. A permit needs no entry in the log. But the loss of the run may be in an entry
+//! that this hub has not applied, or in that of a successor, so the permit is shorter by the age that such an entry can have.
 
 use seedbed_contract::{Duration, NodeId};
 
@@ -34,8 +34,8 @@ impl HubNode {
         permitted: Vec<CopyId>,
         cx: &mut Cx<'_>,
     ) {
-        let Some(followed_at) = self.log.followed_at(cx.now) else { return };
-        let length = PERMIT_LENGTH.saturating_sub(cx.now.since(followed_at));
+        let Some(staleness) = self.log.staleness(cx.now) else { return };
+        let length = PERMIT_LENGTH.saturating_sub(staleness);
         let is_registered = self.log.machine().begun(worker) == Some(question.begun);
         let (mut granted, refused): (Vec<CopyId>, Vec<CopyId>) = unconfirmed
             .into_iter()

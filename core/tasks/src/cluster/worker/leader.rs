@@ -27,6 +27,11 @@ impl Worker {
         self.leader.is_none_or(|leader| leader.hub == hub) || cx.version < TERMS_AND_PERMITS
     }
 
+    /// A node that has just joined learns the cluster's version late, but a leader that tells its term shows it.
+    pub(super) const fn needs_permits(&self, cx: &Cx<'_>) -> bool {
+        cx.version >= TERMS_AND_PERMITS || self.leader.is_some()
+    }
+
     /// The sender of a refused order may be a new leader whose announcement is lost. It repeats its orders after the next heartbeat.
     pub(super) fn ask_who_leads(&self, hub: NodeId, cx: &mut Cx<'_>) {
         let question = self.question(cx);
@@ -49,6 +54,11 @@ impl Worker {
                 if question.is_none() {
                     self.ask_who_leads(hub, cx);
                 }
+                return;
+            }
+            // This hub has just welcomed the worker, so it needs no report.
+            None if self.is_welcome && self.hub == hub => {
+                self.leader = Some(Leader { hub, term, since: cx.now });
                 return;
             }
             _ => self.leader = Some(Leader { hub, term, since: cx.now }),

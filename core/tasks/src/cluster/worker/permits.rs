@@ -16,20 +16,28 @@ use crate::hub::CopyId;
 
 /// A permit outlasts several lost renewals.
 const RENEWAL_PERIOD: Duration = Duration::from_secs(5);
+/// What a run may take beyond its time limit, as for its cleanup.
+const SPARE_TIME: Duration = Duration::from_secs(600);
 
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Permits {
     /// The copies that wait for their first permit, each with the time of its arrival.
     unconfirmed: OrderedMap<CopyId, (Time, AssignedCopy)>,
-    /// The end of each program's permit.
-    ends: OrderedMap<CopyId, Time>,
+    granted: OrderedMap<CopyId, Permit>,
     /// When [`Timer::Permits`] fires.
     asks_at: Option<Time>,
 }
 
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Permit {
+    end: Time,
+    /// By this time, without later suspensions, the run must be over. Otherwise, the driver has lost its job, as for lack of a thread.
+    overdue_at: Time,
+}
+
 impl Permits {
     pub(super) fn is_empty(&self) -> bool {
-        self.unconfirmed.is_empty() && self.ends.is_empty()
+        self.unconfirmed.is_empty() && self.granted.is_empty()
     }
 
     pub(super) fn unconfirmed_count(&self) -> usize {
@@ -38,7 +46,7 @@ impl Permits {
 
     pub(super) fn forget(&mut self, copy: CopyId) {
         self.unconfirmed.remove(&copy);
-        self.ends.remove(&copy);
+        self.granted.remove(&copy);
     }
 
     /// Takes a copy out of those that wait, unless the answer is to a question from before its arrival.
@@ -51,7 +59,7 @@ impl Permits {
 impl Worker {
     /// The time of the worker's steady clock from which the run of a copy is suspended. None if it needs no permit.
     pub(crate) fn permitted_until(&self, copy: CopyId) -> Option<Time> {
-        self.permits.ends.get(&copy).copied()
+        self.permits.granted.get(&copy).map(|permit| permit.end)
     }
 
     pub(super) fn await_permits(&mut self, hub: NodeId, assignments: Vec<AssignedCopy>, cx: &mut Cx<'_>) {
@@ -77,7 +85,7 @@ impl Worker {
             worker: self.me,
             question: self.question(cx),
             unconfirmed: self.permits.unconfirmed.keys().copied().collect(),
-            permitted: self.permits.ends.keys().copied().collect(),
+            permitted: self.permits.granted.keys().copied().collect(),
         };
         for hub in self.hubs() {
             cx.send_now(hub, ask.clone());
@@ -86,8 +94,8 @@ impl Worker {
     }
 
     fn plan_next_question(&mut self, cx: &mut Cx<'_>) {
-        let Permits { unconfirmed, ends, asks_at } = &mut self.permits;
-        let is_held_up = !unconfirmed.is_empty() || ends.values().any(|end| *end <= cx.now);
+        let Permits { unconfirmed, granted, asks_at } = &mut self.permits;
+        let is_held_up = !unconfirmed.is_empty() || granted.values().any(|permit| permit.end <= cx.now);
         let period =
             if is_held_up { RENEWAL_PERIOD.min(self.config.parameters.heartbeat) } else { RENEWAL_PERIOD };
         // A stream of short tasks must not put off the renewal for a long one.
@@ -111,11 +119,19 @@ impl Worker {
         for copy in granted.into_iter().filter(|_| is_valid) {
             if let Some(assignment) = self.permits.take_answered(copy, asked_at) {
                 if self.is_exclusive(&assignment.call) {
-                    self.permits.ends.insert(copy, end);
+                    let expected = self.capacity.takes(assignment.work)
+                        * u64::from(self.config.parameters.hub.lease_times);
+                    let overdue_at = cx.now + expected + assignment.call.limits().time + SPARE_TIME;
+                    self.permits.granted.insert(copy, Permit { end, overdue_at });
                 }
                 self.admit(assignment, cx);
-            } else if let Some(known) = self.permits.ends.get_mut(&copy) {
-                *known = end.max(*known);
+            } else if let Some(permit) = self.permits.granted.get_mut(&copy) {
+                permit.overdue_at += cx.now.since(permit.end);
+                permit.end = end.max(permit.end);
+                if permit.overdue_at <= cx.now {
+                    let result = self.stop(copy, cx);
+                    self.tell(result.into_iter().collect(), cx);
+                }
             }
         }
         // If the hub wants such a copy after all, it assigns it again after the next heartbeat.

@@ -85,7 +85,7 @@ impl Transition<'_> {
             Verdict::Ask(_) | Verdict::Fail(_) if self.state.strays.blocking_runs(id).next().is_some() => {
                 self.set_wanted_copies(id, 0)
             }
-            Verdict::Ask(_) if let Some(until) = self.state.wait_after_restore(id, task) => {
+            Verdict::Ask(_) if let Some(until) = self.state.wait_after_restore(task) => {
                 self.state.alarms.insert((until, Alarm::Review(id)));
                 self.set_wanted_copies(id, 0);
             }

@@ -155,7 +155,7 @@ impl Hub {
         let state = &self.state;
         let Some(assignment) = state.assignment(copy).filter(|it| it.worker == who) else { return false };
         let task = state.tasks.get_open(&assignment.task);
-        task.is_none_or(|task| state.wait_after_restore(assignment.task, task).is_none())
+        task.is_none_or(|task| state.wait_after_restore(task).is_none())
             && state
                 .strays
                 .state_of(copy)

@@ -1,7 +1,7 @@
 //! What follows from a restore of the hub's log. Stored since version 11 of the decisions.
 //!
 //! A restored hub has forgotten what it did after its backup. Clients may hold the numbers of later tasks, so the numbers jump. Workers may
-//! run programs of which it knows nothing, so the older programs wait until the permits of those runs have ended.
+//! run programs of which it knows nothing, so programs wait until the permits of those runs have ended.
 
 use std::ops::Range;
 
@@ -28,7 +28,7 @@ pub(in crate::hub) struct Restores {
     last_index: Option<u64>,
     /// The numbers of tasks that were skipped, in ascending order.
     skipped: Vec<Range<u64>>,
-    /// Until then, no program of a task from before the latest restore may act.
+    /// Until then, no program may act. That includes new tasks, because a user may submit a lost one again.
     programs_wait_until: Time,
 }
 
@@ -38,15 +38,11 @@ impl State {
     }
 
     /// The end of a task's wait for a run that the hub may have forgotten, if it waits.
-    pub(in crate::hub) fn wait_after_restore(&self, id: TaskId, task: &Task) -> Option<Time> {
-        let Restores { skipped, programs_wait_until, .. } = &self.restores;
+    pub(in crate::hub) fn wait_after_restore(&self, task: &Task) -> Option<Time> {
+        let until = self.restores.programs_wait_until;
         let is_idempotent =
             || self.known_capacities().any(|capacity| capacity.is_idempotent(task.spec.needs.program()));
-        let must_wait = self.now < *programs_wait_until
-            && skipped.last().is_some_and(|gap| id.0 < gap.start)
-            && task.spec.call.is_program()
-            && !is_idempotent();
-        must_wait.then_some(*programs_wait_until)
+        (self.now < until && task.spec.call.is_program() && !is_idempotent()).then_some(until)
     }
 }
 

@@ -37,7 +37,7 @@ impl State {
                     if is_away { "its run at a worker that is away:" } else { "the end of its run on" };
                 Some(Wait { what: format!("{what} {workers}{}", error_suffix(task)), is_blocked: is_away })
             }
-            TaskStage::Queued if self.wait_after_restore(id, task).is_some() => {
+            TaskStage::Queued if self.wait_after_restore(task).is_some() => {
                 unblocked("the end of any run that began after the backup".into())
             }
             TaskStage::Queued if self.has_program_failed(id, task) => {

@@ -120,7 +120,7 @@ fn before_permits_the_task_waits_for_both_runs() {
 }
 
 #[test]
-fn after_a_restore_numbers_jump_and_older_programs_wait_for_forgotten_runs() {
+fn after_a_restore_numbers_jump_and_programs_wait_for_forgotten_runs() {
     let mut bench = Bench::farm(&deployed(), 1);
     bench.array(2, 0);
     bench.apply(Event::Restored { index: 1_800_000_000_000_000 });

@@ -171,7 +171,7 @@ def test_a_backup_has_each_shared_chunk_once(cloud: Cloud, tmp_path: pathlib.Pat
     # It also refuses a restored folder whose node has not run yet.
     idle = ["--name", "idle", "--host", cloud.add_machine("idle").host, "--dir", tmp_path / "idle", "--only"]
     run(cloud.program, "cloud", "restore", archive, *idle)
-    assert (tmp_path / "idle/data/services/files/format").read_text() == "seedbed data 1\nfiles 4\n"
+    assert (tmp_path / "idle/data/services/files/format").read_text() == "seedbed data 1\nfiles 5\n"
 
     with Cloud(tmp_path / "restored", tls=False) as restored:
         store = Store(restored.found(verb=("restore", archive)))

@@ -119,8 +119,12 @@ impl EmbedsLog for Cache {
     }
 }
 
+/// The version whose log is [revised](seedbed_core_log::Config::revised_in). Entries and checkpoints are as before.
+pub(crate) const LOG_REVISED_IN: u16 = 2;
+
 impl Protocol for Cache {
-    const VERSION: u16 = 1;
+    const VERSION: u16 = LOG_REVISED_IN;
+    const OLDEST: u16 = 1;
     type Config = Config;
     type Message = Message;
     type Timer = Timer;

@@ -23,7 +23,10 @@ impl Subject for Cache {
         Ok(Config {
             parameters: parameters.clone(),
             nodes,
-            log: replication::Config::new(&parameters.log, nodes.min(3), ())?.among(nodes).into(),
+            log: replication::Config::new(&parameters.log, nodes.min(3), ())?
+                .among(nodes)
+                .revised_in(crate::node::LOG_REVISED_IN)
+                .into(),
             eviction: None,
         })
     }

@@ -25,4 +25,6 @@ pub struct Remarks {
     pub idle_timers: Option<String>,
     /// Whether `sent` includes messages that have used no link.
     pub has_messages_to_oneself: bool,
+    /// Whether a fault has erased the only disk that the protocol was meant to keep its data on. The probe sets this.
+    pub has_erased_only_copy: bool,
 }

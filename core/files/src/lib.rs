@@ -90,7 +90,7 @@ pub use experiment::probe::FilesProbe;
 pub use experiment::workload::corpus::Edits;
 pub use health::{Health, NodeHealth, Progress, Room};
 pub use layout::{Assignment, Holdings, Layout, NodeState, StorageNode, WEIGHT_MAX, ZONE_MAX};
-pub use messages::{Command, Job, JobOutcome, Message, Notice, Record, Reply, Timer};
+pub use messages::{Command, Job, JobOutcome, Message, Notice, Piece, Record, Reply, Timer};
 pub use node::Files;
 pub use parameters::{Config, Flaw, Load, Parameters};
 use seedbed_contract::rendezvous::distance;

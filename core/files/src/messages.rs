@@ -75,13 +75,42 @@ pub enum Message {
     /// - `0`: the number of the ping.
     /// - `1`: what the sender says of itself.
     Pong(u64, NodeHealth),
+    /// Store a chunk, a piece of which is beside this message.
+    StorePiece(Piece),
+    /// The answer to a piece that does not complete its chunk.
+    ///
+    /// - `0`: the chunk.
+    /// - `1`: the number of its first bytes that the sender has.
+    PieceKept(BlobId, u64),
+    /// Send a piece of a chunk. A node without a good copy answers with [`Fetched`](Self::Fetched).
+    FetchPiece {
+        /// The chunk.
+        id: BlobId,
+        /// The number of its bytes before the piece.
+        offset: u64,
+        /// The maximum length of the piece.
+        length: u64,
+    },
+    /// The piece is beside this message.
+    FetchedPiece(Piece),
+}
+
+/// Where a piece of a chunk belongs.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct Piece {
+    /// The chunk.
+    pub id: BlobId,
+    /// The length of the chunk.
+    pub total: u64,
+    /// The number of its bytes before the piece.
+    pub offset: u64,
 }
 
 impl Wire for Message {
     fn lane(&self) -> Lane {
         match self {
             Self::Log(message) if message.lane() == Lane::Bulk && !overtakes_chunks(message) => Lane::Bulk,
-            Self::Store | Self::Fetched(_) => Lane::Bulk,
+            Self::Store | Self::Fetched(_) | Self::StorePiece(_) | Self::FetchedPiece(_) => Lane::Bulk,
             Self::Layout(_, layout, _) if wire::is_long_layout(layout) => Lane::Bulk,
             _ => Lane::Control,
         }

@@ -382,6 +382,12 @@ impl Files {
             Message::NotStored(id, is_full) => self.on_not_stored(from, id, is_full, cx),
             Message::Fetch(id) => self.inventory.load(Some(from), id, cx),
             Message::Fetched(id) => self.on_fetched(from, id, blob.filter(|blob| blob.id() == id), cx),
+            Message::StorePiece(piece) => self.on_piece_to_store(from, piece, blob, cx),
+            Message::PieceKept(id, kept) => self.on_piece_kept(from, id, kept, cx),
+            Message::FetchPiece { id, offset, length } => {
+                self.inventory.load_piece(from, id, offset, length, cx)
+            }
+            Message::FetchedPiece(piece) => self.on_fetched_piece(from, piece, blob, cx),
             Message::Copy(chunks) => self.copy(&chunks, cx),
             Message::Check(ids) => self.reporting.pending.extend(ids),
             Message::Compare { incarnation, nonce, from: first, turn } => {
@@ -392,7 +398,7 @@ impl Files {
             }
             Message::Ping(nonce) => cx.send_now(from, Message::Pong(nonce, self.own_health())),
             Message::Pong(nonce, health) => {
-                self.transfers.on_pong(from, cx);
+                self.on_transfer_pong(from, cx);
                 self.on_pong(from, nonce, health, cx);
             }
         }

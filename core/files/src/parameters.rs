@@ -272,7 +272,9 @@ impl Parameters {
     }
 
     fn log_among(&self, nodes: u32) -> Result<replication::Config<Self>, String> {
-        Ok(replication::Config::new(&self.log, self.voters.min(nodes), self.clone())?.among(nodes))
+        Ok(replication::Config::new(&self.log, self.voters.min(nodes), self.clone())?
+            .among(nodes)
+            .revised_in(crate::catalogue::WITH_PIECES))
     }
 
     pub(super) fn rules(&self) -> Rules {

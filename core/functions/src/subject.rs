@@ -33,7 +33,10 @@ impl Subject for FunctionNode {
 
     fn config(parameters: &Parameters, nodes: u32) -> Result<Config, String> {
         Ok(Config {
-            log: replication::Config::new(&parameters.log, nodes.min(3), ())?.among(nodes).into(),
+            log: replication::Config::new(&parameters.log, nodes.min(3), ())?
+                .among(nodes)
+                .revised_in(crate::node::LOG_REVISED_IN)
+                .into(),
             parameters: parameters.clone(),
             nodes,
         })

@@ -57,8 +57,12 @@ pub(super) struct Lease {
     pub(super) keys: OrderedSet<Arc<str>>,
 }
 
+/// The version whose log is [revised](seedbed_core_log::Config::revised_in). Entries and checkpoints are as before.
+pub(super) const LOG_REVISED_IN: u16 = 2;
+
 impl Machine for Store {
-    const VERSION: u16 = 1;
+    const VERSION: u16 = LOG_REVISED_IN;
+    const OLDEST: u16 = 1;
     type Rules = Rules;
     type Entry = Entry;
     type Answer = Answer;

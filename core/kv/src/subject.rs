@@ -32,6 +32,7 @@ impl MachineSubject for Store {
     type Settings = Parameters;
     type Load = Load;
 
+    const LOG_REVISED_IN: u16 = super::store::LOG_REVISED_IN;
     const ABOUT: &'static str =
         "keys and values, replicated with Raft: versions, conditions, leases, changes";
     const CAVEATS: &'static [&'static str] = &[

@@ -135,7 +135,7 @@ impl<M: Machine> Group<M> {
             self.answer_local_reads(false, cx);
             self.answer_confirmed_reads(cx);
             self.set_wake_timer(cx);
-            self.compact_log(self.log.bytes_between(before, self.state.at.index), cx.now);
+            self.compact_log(self.log.bytes_between(before, self.state.at.index), cx);
             self.propose_checkpoint_if_due(cx);
             if self.config.packs_entries {
                 self.log.pack_upto(before.saturating_sub(ENTRIES_KEPT_UNPACKED));

@@ -264,7 +264,7 @@ impl<M: Machine> Group<M> {
     pub(super) fn begin_checkpoint(&mut self, cx: &mut Cx<'_, M>) {
         if self.config.is_volatile {
             self.disk.checkpoint = Checkpoint { index: self.state.at.index, bytes: 0 };
-            return self.compact_log(0, cx.now);
+            return self.compact_log(0, cx);
         }
         self.drop_stale_snapshot();
         if self.disk.saving.is_some() || self.installing.is_some() {
@@ -321,7 +321,7 @@ impl<M: Machine> Group<M> {
         self.disk.drop_old_generations(cx);
         self.disk.checkpoint = Checkpoint { index: at.index, bytes: self.disk.bytes };
         self.disk.checked = Some(CheckpointHash { index: at.index, hash });
-        self.compact_log(0, cx.now);
+        self.compact_log(0, cx);
         cx.notify(Notice::Checkpoint { index: at.index, pages: self.disk.pages });
         if let Some(leader) = self.leader().filter(|_| is_compared) {
             cx.send_now(leader, Message::Checked { index: at.index, hash });
@@ -329,9 +329,9 @@ impl<M: Machine> Group<M> {
     }
 
     /// Discards checkpointed entries, up to about [`FREED_BYTES_PER_STEP`] more than this step has `applied`, so that compaction keeps up.
-    pub(super) fn compact_log(&mut self, applied: usize, now: Time) {
+    pub(super) fn compact_log(&mut self, applied: usize, cx: &Cx<'_, M>) {
         let keep = if self.config.is_volatile { 0 } else { TRAILING_LOG_BYTES };
-        let upto = self.disk.checkpoint.index.min(self.compaction_limit(now));
+        let upto = self.disk.checkpoint.index.min(self.compaction_limit(cx));
         self.log.compact(upto, keep, FREED_BYTES_PER_STEP + applied);
         self.members.compact(self.log.base().index);
     }

@@ -81,6 +81,11 @@ impl DiskLosses {
         self.excused.contains(check)
     }
 
+    /// Whether this node commits entries by itself, so that no other disk need have them.
+    pub(super) fn is_only_voter(&self, node: NodeId) -> bool {
+        self.members.electorate().ids() == [node]
+    }
+
     pub(super) fn any_voter_stores_index(&self, index: u64) -> bool {
         self.voter_disks().any(|disk| disk.last.index >= index)
     }

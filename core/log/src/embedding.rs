@@ -148,6 +148,7 @@ impl<M: Machine, W> Embedded<M, W> {
         call: impl FnOnce(&mut Group<M>, &mut Context<'_, Group<M>>),
         cx: &mut Context<'_, P>,
     ) -> Stepped<M, W> {
+        self.group.embedder_version = Some(cx.version);
         let Lifted { notices, replies } =
             cx.embed_with::<Group<M>>(LogWrapper, |cx| call(&mut self.group, cx));
         let is_installed = notices.iter().any(|notice| matches!(notice, Notice::Installed { .. }));

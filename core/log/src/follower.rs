@@ -12,7 +12,7 @@ use super::group::{Cx, Group};
 use super::lineage::Lineage;
 use super::log::Log;
 use super::members::{Membership, MembershipLog};
-use super::messages::{Message, Notice};
+use super::messages::{Message, Notice, PagePiece};
 use super::parameters::Flaw;
 use super::stamp::LogStamp;
 use super::state::State;
@@ -51,6 +51,18 @@ pub(super) struct IncomingSnapshot<M: Machine> {
     /// The bytes of the pages that have arrived.
     #[serde(skip)]
     received: u64,
+    /// The pieces of the next page that have arrived.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    partial_page: Vec<u8>,
+    /// The latest term in which the leader has offered the snapshot.
+    #[serde(skip)]
+    term: u64,
+}
+
+impl<M: Machine> IncomingSnapshot<M> {
+    fn awaits(&self, from: NodeId, at: Position, place: &Bytes) -> bool {
+        (self.leader, self.at, self.place.as_ref()) == (from, at, Some(place))
+    }
 }
 
 impl<M: Machine> Group<M> {
@@ -225,10 +237,15 @@ impl<M: Machine> Group<M> {
                 state,
                 place: Some(Bytes::new()),
                 received: 0,
+                partial_page: Vec::new(),
+                term,
             };
             self.retired.push_state(self.installing.replace(Box::new(installing)).map(|before| before.state));
         }
-        self.request_next_page(cx);
+        // The link has cost the leader its term, and the new term has no record of lost pages.
+        let is_interrupted =
+            self.installing.as_mut().is_some_and(|it| std::mem::replace(&mut it.term, term) != term);
+        self.request_next_page(is_interrupted && self.is_revised(cx), cx);
     }
 
     /// Drops an incomplete snapshot whose entries have come from another leader. Nobody sends its other pages, so it would keep the
@@ -241,12 +258,40 @@ impl<M: Machine> Group<M> {
         self.retired.push_state(stale.map(|installing| installing.state));
     }
 
-    fn request_next_page(&self, cx: &mut Cx<'_, M>) {
+    fn request_next_page(&self, in_pieces: bool, cx: &mut Cx<'_, M>) {
         if let Some(installing) = &self.installing
             && let Some(place) = installing.place.clone()
         {
-            cx.send_now(installing.leader, Message::Fetch { at: installing.at, place });
+            let (at, offset) = (installing.at, installing.partial_page.len() as u64);
+            let request = match in_pieces || offset > 0 {
+                true => Message::FetchPiece { at, place, offset },
+                false => Message::Fetch { at, place },
+            };
+            cx.send_now(installing.leader, request);
         }
+    }
+
+    /// Keeps the next piece of a page, and takes the page once it is complete.
+    pub(super) fn on_page_piece(
+        &mut self,
+        from: NodeId,
+        at: Position,
+        place: &Bytes,
+        PagePiece { offset, bytes, is_last, next }: PagePiece,
+        cx: &mut Cx<'_, M>,
+    ) {
+        let Some(installing) = self.installing.as_mut().filter(|it| it.awaits(from, at, place)) else {
+            return;
+        };
+        if offset != installing.partial_page.len() as u64 {
+            return;
+        }
+        installing.partial_page.extend_from_slice(&bytes);
+        if !is_last {
+            return self.request_next_page(true, cx);
+        }
+        let bytes = std::mem::take(&mut installing.partial_page).into();
+        self.on_snapshot_page(from, at, place, Page { bytes, next }, cx);
     }
 
     /// Loads and stores the next page of the incoming snapshot, and asks for the one after it.
@@ -258,10 +303,10 @@ impl<M: Machine> Group<M> {
         page: Page,
         cx: &mut Cx<'_, M>,
     ) {
-        let Some(installing) = &mut self.installing else { return };
-        if (installing.leader, installing.at, installing.place.as_ref()) != (from, at, Some(place)) {
+        let Some(installing) = self.installing.as_mut().filter(|it| it.awaits(from, at, place)) else {
             return;
-        }
+        };
+        installing.partial_page = Vec::new();
         if !installing.state.load_page(&page.bytes) {
             return self.halt(Refusal::Unreadable, cx);
         }
@@ -269,7 +314,7 @@ impl<M: Machine> Group<M> {
         self.disk.write_page(page.bytes, cx);
         installing.place = page.next;
         if installing.place.is_some() {
-            return self.request_next_page(cx);
+            return self.request_next_page(false, cx);
         }
         self.disk.end_checkpoint(at, &installing.members, cx);
         cx.send(cx.me, Message::Install(at));
@@ -311,6 +356,8 @@ impl<M: Machine> Group<M> {
     #[must_use]
     #[doc(hidden)]
     pub fn received_snapshot_bytes(&self) -> u64 {
-        self.installing.as_ref().map_or(0, |installing| installing.received)
+        self.installing
+            .as_ref()
+            .map_or(0, |installing| installing.received + installing.partial_page.len() as u64)
     }
 }

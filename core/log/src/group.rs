@@ -18,7 +18,7 @@ use super::deferred_drops::DeferredDrops;
 use super::disk::Disk;
 use super::disk_trust::{DiskTrust, RecoveryReply, VoteFloor};
 use super::follower::{AppendArgs, IncomingSnapshot, LeaderMatch};
-use super::leader::LeaderState;
+use super::leader::{LeaderState, OfferedSnapshot};
 use super::lineage::Lineage;
 use super::log::Log;
 use super::members::{Membership, MembershipLog};
@@ -104,6 +104,15 @@ pub struct Group<M: Machine> {
     pub(super) last_index_at_start: u64,
     /// When [`Timer::Wake`] fires for the machine's next deadline.
     pub(super) wake_at: Option<Time>,
+    /// When the node last asked whether it is [still a member](super::removal).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) asked_if_removed_at: Option<Time>,
+    /// The snapshot that this node was sending when it stepped down. If it leads next again, the transfer resumes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) interrupted_offer: Option<Box<OfferedSnapshot<M>>>,
+    /// The version that all members read of the protocol around this log, if there is one.
+    #[serde(skip)]
+    pub(super) embedder_version: Option<u16>,
 }
 
 /// The source of the entry that has caused an output of the machine.
@@ -190,6 +199,9 @@ impl<M: Machine> Protocol for Group<M> {
             outputs: Vec::new(),
             last_index_at_start: 0,
             wake_at: None,
+            asked_if_removed_at: None,
+            interrupted_offer: None,
+            embedder_version: None,
         }
     }
 
@@ -209,8 +221,9 @@ impl<M: Machine> Protocol for Group<M> {
             },
             Input::Timer { timer: Timer::Election(timer) } => {
                 self.step_election(|raft, cx| raft.step(Input::Timer { timer }, cx), cx);
-                if timer == raft::Timer::Heartbeat {
-                    self.on_heartbeat_timer(cx);
+                match timer {
+                    raft::Timer::Heartbeat => self.on_heartbeat_timer(cx),
+                    raft::Timer::Election => self.ask_if_removed(cx),
                 }
             }
             Input::Timer { timer: Timer::Retry } => self.on_retry_timer(cx),
@@ -404,6 +417,11 @@ impl<M: Machine> Group<M> {
         self.has_flaw(Flaw::None) && !self.config.is_volatile
     }
 
+    /// Whether all members have the [revised](Config::revised_in) log.
+    pub(super) fn is_revised(&self, cx: &Cx<'_, M>) -> bool {
+        self.embedder_version.unwrap_or(cx.version) >= self.config.revised_in
+    }
+
     /// Runs a step of the election, and reacts to the changes of role that it reports.
     pub(super) fn step_election(
         &mut self,
@@ -425,7 +443,9 @@ impl<M: Machine> Group<M> {
                 election::Notice::Leading { .. } => self.become_leader(cx),
                 election::Notice::Following { leader, .. } => {
                     self.foreigner = None;
-                    self.retired.push_state(self.leading.take().and_then(|leading| leading.into_snapshot()));
+                    let offer = self.leading.take().and_then(|leading| leading.into_offer());
+                    let offer = offer.or(self.interrupted_offer.take().map(|offer| *offer));
+                    self.retired.push_state(offer.map(|offer| offer.state));
                     self.leader_seen_at = cx.now;
                     let is_new_term = self.leader_match.term != self.term();
                     // After an old copy was put back, a term may have two leaders.
@@ -437,7 +457,11 @@ impl<M: Machine> Group<M> {
                     self.resend_requests(cx);
                 }
                 election::Notice::SteppedDown { .. } if self.leading.is_some() => {
-                    self.retired.push_state(self.leading.take().and_then(|leading| leading.into_snapshot()));
+                    let offer = self.leading.take().and_then(|leading| leading.into_offer());
+                    match self.is_revised(cx) {
+                        true => self.interrupted_offer = offer.map(Box::new),
+                        false => self.retired.push_state(offer.map(|offer| offer.state)),
+                    }
                     self.leader_seen_at = cx.now;
                 }
                 _ => {}
@@ -554,6 +578,9 @@ impl<M: Machine> Group<M> {
             }
             Message::Fetch { at, place } => self.on_page_request(from, at, &place, cx),
             Message::Page { at, place, page } => self.on_snapshot_page(from, at, &place, page, cx),
+            Message::FetchPiece { at, place, offset } => self.on_piece_request(from, at, &place, offset, cx),
+            Message::Piece { at, place, piece } => self.on_page_piece(from, at, &place, *piece, cx),
+            Message::Leaderless { node } => self.on_leaderless_node(from, node, cx),
             Message::Checked { index, hash } => self.on_state_hash(from, index, hash, cx),
             Message::Diverged { index, hash } => self.on_diverged(index, hash, cx),
             Message::Returned => self.on_recovery_request(from, stamp.as_ref(), cx),

@@ -42,6 +42,7 @@
 //!   entries, and no node votes for one that lacks a committed entry, even if it lacks that entry itself.
 //! - A node that starts first asks the other voters what it must have had: its folder may have been replaced by an older
 //!   copy. Until it knows, it neither votes nor acknowledges. Then it votes only for a candidate that has all of it.
+//! - A removed member gets the log up to the entry that removes it, so that it stops waiting for a leader.
 //! - A node with an empty or restored disk recovers: it waits until it holds what enough other voters report.
 //! - A node halts if a leader lacks entries that it knows as committed, or has a log of another identity.
 //! - The log has a clock of its own, which the leader's steady clock drives. It does not depend on anybody's time of day.
@@ -73,8 +74,10 @@ mod messages;
 mod notes;
 mod parameters;
 mod pending_request;
+mod piece_size;
 mod probe;
 mod recovery;
+mod removal;
 mod replay;
 mod requests;
 mod sessions;
@@ -96,8 +99,9 @@ pub use group::{Group, Origin, ROLES};
 pub use lineage::Ancestry;
 pub use log_probe::LogProbe;
 pub use members::{MemberChange, Membership};
-pub use messages::{Ask, Command, GroupStatus, Message, Notice, Outcome, Record, Timer, Tip};
+pub use messages::{Ask, Command, GroupStatus, Message, Notice, Outcome, PagePiece, Record, Timer, Tip};
 pub use parameters::{Config, Flaw, Parameters};
+pub use piece_size::PieceSize;
 pub use probe::{CONDITIONS, GroupProbe, METRICS, PROMISES};
 pub use seedbed_contract::refusal::{ENTRY_MAX, MemberError, Refusal};
 pub use snapshot::Snapshot;

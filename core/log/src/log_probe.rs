@@ -33,7 +33,7 @@ struct WatchedLog<M: Machine> {
     answered: Vec<u64>,
     /// For each node with a log, the term in which the probe knows it to lead.
     leading: Vec<Option<u64>>,
-    /// The findings of the inner probe. Only the violations are passed on.
+    /// The findings of the inner probe. Its metrics are not passed on.
     findings: Findings,
 }
 
@@ -56,7 +56,7 @@ impl<M: Machine> LogProbe<M> {
         }
         if let Some(watched) = &mut self.watched {
             watched.observe(what, view);
-            watched.forward_violations(findings);
+            watched.forward_findings(findings);
         }
     }
 
@@ -162,7 +162,8 @@ impl<M: Machine> WatchedLog<M> {
         }
     }
 
-    fn forward_violations(&mut self, findings: &mut Findings) {
+    fn forward_findings(&mut self, findings: &mut Findings) {
+        findings.remarks.has_erased_only_copy |= self.findings.remarks.has_erased_only_copy;
         if self.findings.violations.is_empty() {
             return;
         }

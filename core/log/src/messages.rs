@@ -69,7 +69,7 @@ pub struct GroupStatus {
     pub committed: u64,
     /// The members.
     pub members: Membership,
-    /// For each member, the last entry that it is known to have on disk.
+    /// For each member that answers the leader's heartbeats, the last entry that it is known to have on disk.
     pub matched: Vec<(NodeId, u64)>,
 }
 
@@ -243,6 +243,42 @@ pub enum Message<E, Q, A> {
         /// The members, if the sender has a vote.
         members: Option<Box<Membership>>,
     },
+    /// To all nodes, and from them to their leader: a node's log names it as a member, but it hears no leader. It may have been removed.
+    Leaderless {
+        /// That node.
+        node: NodeId,
+    },
+    /// To the leader: the follower asks for the next piece of a page, and so acknowledges all before it.
+    FetchPiece {
+        /// The last entry in the snapshot.
+        at: Position,
+        /// The cursor that identifies the page.
+        place: Bytes,
+        /// The number of the page's bytes that the follower has.
+        offset: u64,
+    },
+    /// To a follower: a piece of a page, because a whole one was lost or late.
+    Piece {
+        /// The last entry in the snapshot.
+        at: Position,
+        /// The cursor that identifies the page.
+        place: Bytes,
+        /// The piece.
+        piece: Box<PagePiece>,
+    },
+}
+
+/// Consecutive bytes of a page of a snapshot.
+#[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
+pub struct PagePiece {
+    /// The number of the page's bytes before these.
+    pub offset: u64,
+    /// The bytes.
+    pub bytes: Bytes,
+    /// Whether the page ends with them.
+    pub is_last: bool,
+    /// The cursor of the next page.
+    pub next: Option<Bytes>,
 }
 
 /// The maximum bytes of entries in a batch on the control lane. On a narrow link, more would delay the heartbeats behind it.
@@ -272,7 +308,7 @@ impl<E: Data, Q: Data, A: Data> Wire for Message<E, Q, A> {
     /// Chooses the bulk lane for long messages, which may wait and must not delay heartbeats.
     fn lane(&self) -> Lane {
         let is_bulk = match self {
-            Self::Page { .. } | Self::Fetch { .. } => true,
+            Self::Page { .. } | Self::Fetch { .. } | Self::Piece { .. } | Self::FetchPiece { .. } => true,
             Self::Request { ask, .. } => bulk_bytes(ask) > 0,
             Self::Answer { outcome, .. } => bulk_bytes(outcome) > 0,
             Self::Append { entries, committed, .. } if entries.is_empty() => {

@@ -134,6 +134,8 @@ pub struct Config<R> {
     pub(super) is_volatile: bool,
     /// Whether the only replica [packs](super::log::Log::pack_upto) the entries that it has applied.
     pub(super) packs_entries: bool,
+    /// See [`Config::revised_in`].
+    pub(super) revised_in: u16,
 }
 
 impl<R> Config<R> {
@@ -155,6 +157,7 @@ impl<R> Config<R> {
             packs_entries: false,
             is_on_all_nodes: false,
             replicas: voters,
+            revised_in: 0,
         })
     }
 
@@ -174,6 +177,13 @@ impl<R> Config<R> {
     #[must_use]
     pub fn among(self, nodes: u32) -> Self {
         Self { replicas: nodes, ..self }
+    }
+
+    /// Names the first version of the protocol whose log tells removed members of their removal, and resumes snapshots after a loss.
+    /// A log has no version of its own, and nodes of release 0.2.5 do not read the messages for that. By default, all versions do it.
+    #[must_use]
+    pub fn revised_in(self, version: u16) -> Self {
+        Self { revised_in: version, ..self }
     }
 
     /// Sets the policies for [`Machine::equip`](seedbed_contract::Machine::equip).

@@ -309,7 +309,7 @@ impl<M: Machine> GroupProbe<M> {
                 self.on_notice(node, notice, view, findings);
                 self.check_log(node, view, findings);
             }
-            Observation::Up { node, .. } => self.on_node_up(node, view),
+            Observation::Up { node, .. } => self.on_node_up(node, view, findings),
             Observation::Down { node } => self.on_node_down(node, view.now(), findings),
             Observation::Links => self.losses.on_node_or_link_fault(None),
             Observation::End => self.on_end(view, findings),
@@ -503,7 +503,7 @@ impl<M: Machine> GroupProbe<M> {
         }
     }
 
-    fn on_node_up(&mut self, node: NodeId, view: &dyn View<Group<M>>) {
+    fn on_node_up(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
         if let Some(seen) = self.nodes.get_mut(node.0 as usize) {
             *seen = LastObservedReplica::default();
         }
@@ -513,9 +513,14 @@ impl<M: Machine> GroupProbe<M> {
             self.known_commits[node.0 as usize] = noted.durable.clone();
         }
         if view.lost_data(node) {
-            self.losses.on_data_lost(node, view);
-            self.forget_lost_entries_and_votes();
+            self.on_data_lost(node, view, findings);
         }
+    }
+
+    fn on_data_lost(&mut self, node: NodeId, view: &dyn View<Group<M>>, findings: &mut Findings) {
+        findings.remarks.has_erased_only_copy |= self.losses.is_only_voter(node);
+        self.losses.on_data_lost(node, view);
+        self.forget_lost_entries_and_votes();
     }
 
     /// Forgets the entries and votes that faults have destroyed on the disks of all voters, since no protocol can keep them.
@@ -755,8 +760,7 @@ impl<M: Machine> GroupProbe<M> {
         if let Some(erased) =
             (0..view.nodes()).map(NodeId).find(|node| view.lost_data(*node) && !view.has_old_copy(*node))
         {
-            self.losses.on_data_lost(erased, view);
-            self.forget_lost_entries_and_votes();
+            self.on_data_lost(erased, view, findings);
         }
         if !self.losses.any_voter_stores_index(self.acknowledged)
             && live_replicas(view).all(|(_, state)| state.log.last().index < self.acknowledged)

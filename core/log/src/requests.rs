@@ -428,7 +428,7 @@ impl<M: Machine> Group<M> {
             Ask::Change { request, entry } => self.propose(asker, request, entry, cx),
             Ask::Query(query) | Ask::ReadLocal(query) => self.start_read(asker, query, cx),
             Ask::Members(change) => self.change_members(asker, change, cx),
-            Ask::Status => self.send_answer(asker, self.group_status(), cx),
+            Ask::Status => self.send_answer(asker, self.group_status(cx), cx),
             Ask::Transfer(to) => self.transfer_leadership(asker, to, cx),
         }
     }

@@ -30,6 +30,8 @@ pub trait MachineSubject: Machine<Output = Never> {
     const PROMISES: &'static [Check] = &[];
     /// The name of the parameter that holds a secret of the members.
     const SECRET: Option<&'static str> = None;
+    /// The machine's version for [`Config::revised_in`].
+    const LOG_REVISED_IN: u16 = 0;
 
     /// The parameters of the log, and the rules of the machine.
     fn rules(settings: &Self::Settings) -> (&Parameters, Self::Rules);
@@ -112,7 +114,7 @@ impl<M: MachineSubject> Subject for Group<M> {
 
     fn config(settings: &M::Settings, nodes: u32) -> Result<Self::Config, String> {
         let (parameters, rules) = M::rules(settings);
-        Config::new(parameters, nodes, rules)
+        Ok(Config::new(parameters, nodes, rules)?.revised_in(M::LOG_REVISED_IN))
     }
 
     fn unused_keys(settings: &M::Settings, _: u32) -> Vec<UnusedKey> {

@@ -23,6 +23,7 @@ impl MachineSubject for Directory {
     type Settings = Parameters;
     type Load = ();
 
+    const LOG_REVISED_IN: u16 = 2;
     const ABOUT: &'static str = "the users of a cloud with their grants and keys, replicated with Raft";
     const CAVEATS: &'static [&'static str] =
         &["Every member of the cluster can compute the secret of every key."];

@@ -4,9 +4,12 @@
 mod ground;
 mod journal;
 mod narrow_links;
+#[path = "../outages.rs"]
+mod outages;
 mod properties;
 #[path = "../referee/mod.rs"]
 mod referee;
+mod removals;
 mod rules;
 mod shelf;
 #[path = "../situations.rs"]

@@ -13,6 +13,7 @@ use seedbed_sim::network::{Access, Link, Network, Sharing};
 use seedbed_sim::{JobRunner, Loss, Setup, Watch, World};
 
 use crate::ground::{cut, ms, secs};
+use crate::outages::{disconnect, reconnect};
 use crate::shelf::Shelf;
 
 type Log = Group<Shelf>;
@@ -41,7 +42,8 @@ impl Watch<Log> for Seen {
         if let Message::Append { .. }
         | Message::Request { .. }
         | Message::Answer { .. }
-        | Message::Page { .. } = message
+        | Message::Page { .. }
+        | Message::Piece { .. } = message
         {
             self.payload += message.size();
         }
@@ -145,6 +147,27 @@ impl Cluster {
         let answers = self.ask(commands);
         assert!(answers.iter().all(|it| it.refusal.is_none()), "{answers:?}");
         answers.last().expect("there are commands").after
+    }
+
+    fn act(&mut self, actions: impl IntoIterator<Item = Action>) {
+        actions.into_iter().for_each(|action| self.world.act(action, &mut self.seen));
+    }
+
+    /// Lets the newcomer's links be up and down for `period` seconds each, until it has the first `values` values. Calls `meanwhile`
+    /// in each outage. Returns the time for which the links were up.
+    #[track_caller]
+    fn flap(&mut self, period: u64, values: u32, meanwhile: impl Fn(&mut Self)) -> Duration {
+        for contacts in 1..=400 {
+            self.act(reconnect());
+            self.pass(secs(period));
+            if self.state(NEWCOMER).machine().values.contains_key(&(values - 1)) {
+                return secs(period * contacts);
+            }
+            self.act(disconnect(NEWCOMER, VOTERS + 1));
+            meanwhile(self);
+            self.pass(secs(period));
+        }
+        panic!("the newcomer does not catch up with contacts of {period} s");
     }
 
     fn fill(&mut self, values: u32, length: usize) {
@@ -340,4 +363,73 @@ fn short_changes_pass_a_crowd_of_long_ones() {
     cluster.begin(cluster.follower(0), put(0, 10));
     cluster.pass(secs(2));
     assert!(cluster.state(cluster.leader).machine().values.contains_key(&0));
+}
+
+const FLAPPING_LINKS: [(u64, u64); 6] =
+    [(256_000, 5), (256_000, 10), (256_000, 15), (50_000, 5), (50_000, 10), (50_000, 15)];
+
+/// The newcomer takes a follower's vote, is cut off, and lacks `values` values. Its links have this bandwidth.
+fn with_lagging_newcomer(bandwidth: u64, checkpoint: usize, values: u32, length: usize) -> Cluster {
+    let parameters = Parameters { checkpoint: settings::Bytes(checkpoint as u64), ..Parameters::default() };
+    let ends = (0..VOTERS).map(NodeId).flat_map(|voter| [(voter, NEWCOMER), (NEWCOMER, voter)]);
+    let slow = Link { bandwidth: Some(bandwidth), ..link(40) };
+    let mut cluster = Cluster::with(&parameters, Network::uniform(link(40)).with_exceptions(ends, slow));
+    for change in [MemberChange::Add(NEWCOMER), MemberChange::Remove(cluster.follower(0))] {
+        cluster.succeed([(cluster.leader, Command::Members(change))]);
+    }
+    cluster.pass(secs(1));
+    cluster.act(disconnect(NEWCOMER, VOTERS + 1));
+    cluster.fill(values, length);
+    cluster
+}
+
+/// The state has 20 values of 60 KiB.
+fn with_newcomer_behind_snapshot(bandwidth: u64) -> Cluster {
+    let mut cluster = with_lagging_newcomer(bandwidth, 64 * KIB, 20, 60 * KIB);
+    (0..3).for_each(|_| cluster.fill(20, 60 * KIB));
+    cluster
+}
+
+#[test]
+fn a_long_run_of_entries_crosses_a_slow_link_that_flaps() {
+    for (bandwidth, period) in FLAPPING_LINKS {
+        let mut cluster = with_lagging_newcomer(bandwidth, 4 << 20, 600, KIB);
+        let up = cluster.flap(period, 600, |_| ());
+        assert!(up < time_for(600 * KIB, bandwidth) * 2, "{up} at {bandwidth} bit/s, {period} s");
+        assert_eq!(cluster.seen.snapshots, 0);
+    }
+}
+
+#[test]
+fn a_snapshot_crosses_a_slow_link_that_flaps_while_clients_write() {
+    for (bandwidth, period) in FLAPPING_LINKS {
+        let mut cluster = with_newcomer_behind_snapshot(bandwidth);
+        let write = |cluster: &mut Cluster| (0..4).for_each(|_| cluster.begin(cluster.leader, put(0, KIB)));
+        let up = cluster.flap(period, 20, write);
+        assert!(up < time_for(20 * 60 * KIB, bandwidth) * 2, "{up} at {bandwidth} bit/s, {period} s");
+        assert_eq!(cluster.seen.snapshots, 1);
+    }
+}
+
+#[test]
+fn a_snapshot_resumes_when_each_flap_costs_the_leader_its_term() {
+    for (bandwidth, period) in FLAPPING_LINKS {
+        let mut cluster = with_newcomer_behind_snapshot(bandwidth);
+        cluster.act([Action::Crash { node: cluster.follower(1), loss: Loss::Torn }]);
+        let up = cluster.flap(period, 20, |_| ());
+        assert!(up < time_for(20 * 60 * KIB, bandwidth) * 2, "{up} at {bandwidth} bit/s, {period} s");
+    }
+}
+
+#[test]
+fn long_entries_arrive_when_each_flap_costs_the_leader_its_term() {
+    for (bandwidth, period, length) in
+        [(256_000, 5, 60 * KIB), (256_000, 10, 60 * KIB), (50_000, 5, KIB), (50_000, 15, 60 * KIB)]
+    {
+        let values = (600 * KIB / length) as u32;
+        let mut cluster = with_lagging_newcomer(bandwidth, 4 << 20, values, length);
+        cluster.act([Action::Crash { node: cluster.follower(1), loss: Loss::Torn }]);
+        let up = cluster.flap(period, values, |_| ());
+        assert!(up < time_for(600 * KIB, bandwidth) * 6, "{up} at {bandwidth} bit/s, {period} s");
+    }
 }

@@ -13,6 +13,8 @@
 #[path = "../ground.rs"]
 mod ground;
 mod narrow_links;
+#[path = "../outages.rs"]
+mod outages;
 mod policies;
 mod properties;
 #[path = "../situations.rs"]

@@ -12,6 +12,8 @@ use seedbed_sim::fault::Action;
 use seedbed_sim::network::{Access, Link, Network, Sharing};
 use seedbed_sim::{JobRunner, Loss, Setup, Watch, World};
 
+use crate::outages::{disconnect, reconnect};
+
 const GATEWAY: NodeId = NodeId(0);
 const MIB: u64 = CHUNK as u64;
 const MEGABIT: u64 = 1_000_000;
@@ -122,6 +124,23 @@ impl Store {
 
     fn term(&self) -> u64 {
         View::state(&self.world, GATEWAY).and_then(Files::embedded_log).expect("the gateway is up").term()
+    }
+
+    /// Lets the links of a node be up and down for `period` seconds each, until `is_done`. Returns the seconds for which they were up.
+    #[track_caller]
+    fn flap(&mut self, node: NodeId, period: u64, is_done: impl Fn(&Self) -> bool) -> f64 {
+        for contacts in 1..=600 {
+            reconnect().into_iter().for_each(|action| self.world.act(action, &mut self.seen));
+            self.pass(period);
+            if is_done(self) {
+                return (period * contacts) as f64;
+            }
+            disconnect(node, self.nodes)
+                .into_iter()
+                .for_each(|action| self.world.act(action, &mut self.seen));
+            self.pass(period);
+        }
+        panic!("contacts of {period} s bring no end");
     }
 
     fn is_repaired(&self) -> bool {
@@ -258,4 +277,44 @@ fn one_narrow_link_does_not_set_the_pace() {
     store.succeeds_within(4.0, [upload(0, 16)]);
     store.pass(150);
     assert!(store.is_repaired());
+}
+
+#[test]
+fn repair_crosses_a_slow_link_that_flaps() {
+    const CHUNKS: u64 = 4;
+    for (bandwidth, period) in
+        [(256_000, 5), (256_000, 10), (256_000, 15), (50_000, 5), (50_000, 10), (50_000, 15)]
+    {
+        let far = NodeId(2);
+        let ends = [0, 1].map(NodeId).into_iter().flat_map(|near| [(near, far), (far, near)]);
+        let mut store = Store::on(links(100 * MEGABIT).with_exceptions(ends, link(40, Some(bandwidth))), 3);
+        store.world.act(Action::Crash { node: far, loss: Loss::Torn }, &mut store.seen);
+        store.pass(5);
+        store.succeeds_within(10.0, [upload(0, CHUNKS)]);
+        store.world.act(Action::Restart { node: far }, &mut store.seen);
+        let has_all = |store: &Store| {
+            let facts = View::state(&store.world, far).expect("the node is up").facts();
+            facts.contains(&("chunks", CHUNKS.to_string()))
+        };
+        let up = store.flap(far, period, has_all);
+        assert!(up < 1.5 * seconds_for(CHUNKS, bandwidth), "{up} s at {bandwidth} bit/s, {period} s");
+    }
+}
+
+/// The outages are shorter than a client's patience.
+#[test]
+fn uploads_cross_a_slow_link_that_flaps() {
+    let mut store = Store::on(links(256_000), 3);
+    for number in 0..3 {
+        store.begin(GATEWAY, upload(number, 1));
+        let up = store.flap(GATEWAY, 5, |store| store.seen.replies.len() as u64 == store.asked);
+        let reply = store.seen.replies.last();
+        assert!(matches!(reply, Some((_, Reply::Answer(_)))), "{reply:?}");
+        assert!(up < 3.0 * seconds_for(1, 256_000), "{up} s");
+    }
+    // Pieces that reach hung disks do not keep a client waiting for ever.
+    for node in [1, 2].map(NodeId) {
+        store.world.act(Action::DiskStall { node, lasts: Duration::from_secs(5000) }, &mut store.seen);
+    }
+    assert_eq!(store.ask([upload(3, 1)])[0].error, Some(FileError::TooFewNodes));
 }

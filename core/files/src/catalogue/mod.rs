@@ -60,6 +60,9 @@ pub(crate) const WITH_CHUNKERS: u16 = 3;
 /// The version whose reads spread over the holders, whose leader sends only the changes of the layout, and which waits for a busy
 /// disk. Entries and checkpoints are as before.
 pub(crate) const SPREADS_LOAD: u16 = 4;
+/// The version that sends chunks in pieces over slow links that fail, and whose log is
+/// [revised](seedbed_core_log::Config::revised_in). Entries and checkpoints are as before.
+pub(crate) const WITH_PIECES: u16 = 5;
 /// The layout of this many nodes fits into a frame.
 pub(crate) const NODES_MAX: usize = 1024;
 
@@ -147,7 +150,7 @@ pub enum Output {
 pub(crate) const FIRST_VERSION: u16 = 1;
 
 impl Machine for Catalogue {
-    const VERSION: u16 = SPREADS_LOAD;
+    const VERSION: u16 = WITH_PIECES;
     const OLDEST: u16 = 4;
     /// The completion of an upload with 10,000 segments fits.
     const CHANGE_MAX: usize = 256 << 10;

@@ -15,7 +15,7 @@ pub(crate) struct ShardRead {
     code: Code,
     chunk: Location,
     pub(crate) waiters: Vec<Waiter>,
-    patience: Patience,
+    pub(crate) patience: Patience,
     shards: OrderedMap<NodeId, Blob>,
     /// The nodes that were asked in this round, or whose shards are here.
     asked: Nodes,
@@ -127,9 +127,10 @@ impl Files {
                 .any(|node| self.transfers.is_moving(*node, Direction::Fetch, cx.now, parameters));
             let slow = read.awaited.iter().copied().find(|node| self.is_too_slow(*node, &read.waiters, cx));
             let may_hedge = !read.is_hedged && self.has_better_source(&read.chunk, &read.asked, cx);
+            let awaits_contact = self.awaits_next_contact(id, &read.waiters, cx.now);
 
             let Some(read) = self.shard_reads.get_mut(&id) else { continue };
-            if !read.patience.lasts(is_moving, cx.now, parameters) {
+            if !read.patience.lasts(is_moving, cx.now, parameters) && !awaits_contact {
                 self.end_shard_read(id, &Reply::Refused(FileError::Unreadable), cx);
             } else if may_hedge && let Some(node) = slow {
                 read.is_hedged = true;

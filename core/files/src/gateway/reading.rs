@@ -13,7 +13,7 @@ use crate::{Cx, FileError, Files, Location, NodeState, Reply, distance};
 pub(crate) struct Read {
     chunk: Location,
     pub(crate) waiters: Vec<Waiter>,
-    patience: Patience,
+    pub(crate) patience: Patience,
     /// The nodes that were asked in this round, and the one whose answer is due.
     asked: Nodes,
     awaited: Option<NodeId>,
@@ -127,6 +127,18 @@ impl Files {
         }
     }
 
+    pub(crate) fn on_read_advanced(&mut self, id: BlobId, now: Time) {
+        if let Some(read) = self.reads.get_mut(&id) {
+            read.patience.on_progress(now, &self.config.parameters);
+        }
+    }
+
+    /// Whether a read outlasts its patience, because it is a repair that has some pieces. Other orders would take its place, and
+    /// each contact would begin another chunk.
+    pub(crate) fn awaits_next_contact(&self, id: BlobId, waiters: &[Waiter], now: Time) -> bool {
+        self.transfers.has_begun(id, now) && waiters.iter().all(|waiter| matches!(waiter, Waiter::Copy(_)))
+    }
+
     /// A node has not answered.
     pub(crate) fn read_elsewhere(&mut self, node: NodeId, id: BlobId, cx: &mut Cx<'_>) {
         self.read_other_shard(node, id, cx);
@@ -161,10 +173,14 @@ impl Files {
             let is_slow =
                 |read: &Read| read.awaited.is_some_and(|node| self.is_too_slow(node, &read.waiters, cx));
             let lags = self.reads.get(&id).is_some_and(is_slow);
+            let awaits_contact =
+                self.reads.get(&id).is_some_and(|read| self.awaits_next_contact(id, &read.waiters, cx.now));
             let Some(read) = self.reads.get_mut(&id) else { continue };
             let parameters = &self.config.parameters;
             let is_moving = |node| self.transfers.is_moving(node, Direction::Fetch, cx.now, parameters);
-            if !read.patience.lasts(read.awaited.is_some_and(is_moving), cx.now, parameters) {
+            if !read.patience.lasts(read.awaited.is_some_and(is_moving), cx.now, parameters)
+                && !awaits_contact
+            {
                 self.end_read(id, &Reply::Refused(FileError::Unreadable), cx);
             } else if let Some(node) = read.awaited {
                 // Only once: the other holders may lack the chunk, and the next round must then wait.

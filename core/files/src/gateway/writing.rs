@@ -26,7 +26,7 @@ pub(crate) struct Write {
     /// What each node gets: the length of the chunk, or that of a shard.
     #[serde(skip)]
     pub(crate) length: u64,
-    patience: Patience,
+    pub(crate) patience: Patience,
     /// When the gateway last asked for newer receipts, or learned that it needs them.
     renewed: Time,
     copies: OrderedMap<NodeId, Attempt>,
@@ -290,6 +290,12 @@ impl Files {
 
     pub(crate) fn on_copy_sent(&mut self, node: NodeId, id: BlobId, cx: &mut Cx<'_>) {
         self.set_attempt(node, id, Attempt::Sent, cx);
+    }
+
+    pub(crate) fn on_write_advanced(&mut self, id: BlobId, now: Time) {
+        if let Some(write) = self.writes.get_mut(&id) {
+            write.patience.on_progress(now, &self.config.parameters);
+        }
     }
 
     pub(crate) fn replace_copy(&mut self, node: NodeId, id: BlobId, cx: &mut Cx<'_>) {

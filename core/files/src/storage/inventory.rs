@@ -11,7 +11,9 @@ use crate::chunking::has_fixed_nonce;
 use crate::gateway::transfers::Direction;
 use crate::layout::Nodes;
 use crate::node::Waiter;
-use crate::{Cx, Files, Flaw, Holdings, Job, JobOutcome, Location, Message, Notice, Receipt, Reply, wire};
+use crate::{
+    Cx, Files, Flaw, Holdings, Job, JobOutcome, Location, Message, Notice, Piece, Receipt, Reply, wire,
+};
 
 /// The heartbeats between two questions for the room on the disk.
 const ROOM_EVERY: u64 = 12;
@@ -42,6 +44,9 @@ pub(crate) struct Inventory {
     storing_bytes: u64,
     /// The chunks on their way from the disk, each with the nodes that wait for it.
     loading: OrderedMap<BlobId, Nodes>,
+    /// For some of those nodes, the offset and the maximum length of the piece that they want instead of the whole chunk.
+    #[serde(skip_serializing_if = "OrderedMap::is_empty")]
+    wanted_pieces: OrderedMap<(BlobId, NodeId), (u64, u64)>,
     /// The chunks that the leader wants here, and those that are on their way.
     orders: VecDeque<Location>,
     copying: OrderedSet<BlobId>,
@@ -146,9 +151,22 @@ impl Inventory {
         }
     }
 
+    /// Reads and verifies a chunk, of which a node wants a piece.
+    pub(crate) fn load_piece(&mut self, to: NodeId, id: BlobId, offset: u64, length: u64, cx: &mut Cx<'_>) {
+        self.load(Some(to), id, cx);
+        if self.is_loading(id) {
+            self.wanted_pieces.insert((id, to), (offset, length));
+        }
+    }
+
     /// Whether the node is fetching a chunk on the leader's order.
     pub(crate) fn is_copying(&self, id: BlobId) -> bool {
         self.copying.contains(&id)
+    }
+
+    /// Whether a whole chunk has arrived, and waits for the disk.
+    pub(crate) fn is_storing(&self, id: BlobId) -> bool {
+        self.storing.contains_key(&id) || self.offered.contains_key(&id)
     }
 
     pub(crate) fn is_loading(&self, id: BlobId) -> bool {
@@ -293,12 +311,19 @@ impl Files {
             }
             BlobInput::Loaded { blob, .. } => {
                 for node in self.inventory.loading.remove(&blob.id()).unwrap_or_default() {
-                    cx.send_blob_now(node, Message::Fetched(blob.id()), blob.clone());
+                    match self.inventory.wanted_pieces.remove(&(blob.id(), node)) {
+                        Some((offset, length)) => {
+                            let (piece, content) = Piece::cut(&blob, offset, length);
+                            cx.send_blob_now(node, Message::FetchedPiece(piece), content);
+                        }
+                        None => cx.send_blob_now(node, Message::Fetched(blob.id()), blob.clone()),
+                    }
                 }
                 self.end_verification(blob.id(), cx);
             }
             BlobInput::Missing { id, .. } | BlobInput::Damaged { id, .. } => {
                 for node in self.inventory.loading.remove(&id).unwrap_or_default() {
+                    self.inventory.wanted_pieces.remove(&(id, node));
                     cx.send_now(node, Message::Fetched(id));
                 }
                 let held = self.inventory.chunks.get(&id).copied();

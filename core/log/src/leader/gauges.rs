@@ -23,7 +23,8 @@ impl<M: Machine> Group<M> {
                 self.commit_index + advances,
             ),
         ];
-        for (node, progress) in &leading.followers {
+        for (node, progress) in leading.followers.iter().filter(|(_, progress)| progress.removed_at.is_none())
+        {
             let lag = Gauge::number(
                 "seedbed_log_follower_lag",
                 "Entries of this leader that a follower has not acknowledged.",

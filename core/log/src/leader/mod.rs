@@ -29,6 +29,8 @@ use progress::{BATCH_BYTES_MAX, BATCH_ENTRIES_MAX, Progress};
 const BATCH_LINGER_TIME_MIN: Duration = Duration::from_micros(10);
 /// The number of election timeouts after which a silent disk counts as hung. Now and then, a store takes long to tidy up.
 const DISK_HANG_ELECTION_TIMEOUTS: u64 = 10;
+/// The time for which a leader tries to reach a removed member. A node that returns later asks by itself.
+const REMOVED_MEMBER_TIMEOUT: Duration = Duration::from_secs(10);
 const COMPARED_CHECKPOINTS_MAX: usize = 4;
 /// The maximum number of bytes of entries that a leader keeps in memory for a follower that is catching up.
 const RETAINED_BYTES_MAX: usize = 256 << 20;
@@ -82,14 +84,14 @@ struct LeadershipTransfer {
 /// The snapshot that the leader sends in the place of compacted entries (paper 7), with the members at its last entry.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
-struct OfferedSnapshot<M: Machine> {
-    state: State<M>,
+pub(super) struct OfferedSnapshot<M: Machine> {
+    pub(super) state: State<M>,
     members: Membership,
 }
 
 impl<M: Machine> LeaderState<M> {
-    pub(super) fn into_snapshot(self) -> Option<State<M>> {
-        self.offer.map(|offer| offer.state)
+    pub(super) fn into_offer(self) -> Option<OfferedSnapshot<M>> {
+        self.offer
     }
 }
 
@@ -112,11 +114,14 @@ impl<M: Machine> Group<M> {
             confirming: None,
             changing: Vec::new(),
             transfer: None,
-            offer: None,
+            offer: self.interrupted_offer.take().map(|offer| *offer),
             checks: OrderedMap::new(),
             checkpoint: 0,
         }));
-        self.update_followers(cx.now);
+        self.update_followers(cx);
+        if let Some(leading) = self.leading.as_mut().filter(|leading| leading.offer.is_some()) {
+            leading.followers.values_mut().for_each(|progress| progress.slow_at = Some(cx.now));
+        }
         // The first entry of all names the members, so that the log alone says who they are.
         let first = match self.members.current_index() {
             // A leader with this bug also appends no no-op, which would hide the bug.
@@ -135,17 +140,48 @@ impl<M: Machine> Group<M> {
         self.resend_requests(cx);
     }
 
-    /// Keeps a [`Progress`] for each other member, and for nobody else.
-    fn update_followers(&mut self, now: Time) {
-        let next = self.log.last().index + 1;
+    /// Keeps a [`Progress`] for each other member, and for the [removed](crate::removal) ones that do not know it yet.
+    fn update_followers(&mut self, cx: &Cx<'_, M>) {
+        let (next, now, tells_removed) = (self.log.last().index + 1, cx.now, self.tells_removed_members(cx));
         let Some(leading) = &mut self.leading else { return };
         let members = self.members.current().all();
-        leading.followers.retain(|node, _| members.contains(node));
+        leading.followers.retain(|node, progress| {
+            if members.contains(node) {
+                // A node that is added again may have lost its disk meanwhile, without a word to this leader.
+                return progress.removed_at.is_none();
+            }
+            progress.removed_at.get_or_insert(now);
+            tells_removed
+        });
         for node in members.into_iter().filter(|node| *node != self.me) {
             if !leading.followers.contains_key(&node) {
                 leading.followers.insert(node, Progress::new(next, now));
             }
         }
+    }
+
+    /// Sends the log to a node that has missed its removal, or what it still lacks of it.
+    pub(super) fn replicate_to_removed(&mut self, node: NodeId, cx: &mut Cx<'_, M>) {
+        let (last, is_cluster_node) = (self.log.last().index, self.is_cluster_node(node));
+        let Some(leading) = self.leading.as_mut().filter(|_| is_cluster_node) else { return };
+        let progress = leading.followers.entry(node).or_insert_with(|| Progress::new(last + 1, cx.now));
+        if progress.removed_at.replace(cx.now).is_some() {
+            self.retransmit(node, cx);
+        } else {
+            self.send_entries(node, cx);
+        }
+    }
+
+    /// Stops sending the log to the removed nodes that have the current members on disk, or are silent.
+    fn forget_removed_members(&mut self, now: Time) {
+        let Some(leading) = &mut self.leading else { return };
+        let members_index = self.members.current_index();
+        leading.followers.retain(|_, progress| {
+            progress.removed_at.is_none_or(|at| {
+                let is_there = now.since(at) < REMOVED_MEMBER_TIMEOUT || progress.is_on_slow_link(now);
+                progress.match_index < members_index && is_there
+            })
+        });
     }
 
     pub(super) fn append_and_replicate(&mut self, payload: Payload<M::Entry>, cx: &mut Cx<'_, M>) {
@@ -163,7 +199,7 @@ impl<M: Machine> Group<M> {
         self.log.push(entry.into());
         if let Some(members) = members {
             self.add_membership(index, members, cx);
-            self.update_followers(cx.now);
+            self.update_followers(cx);
         }
     }
 
@@ -270,17 +306,28 @@ impl<M: Machine> Group<M> {
         cx: &mut Cx<'_, M>,
     ) {
         self.step_election(|raft, cx| raft.hear_term(term, cx), cx);
-        let (is_current, last) = (term == self.term(), self.log.last().index);
+        let (is_current, last, is_revised) =
+            (term == self.term(), self.log.last().index, self.is_revised(cx));
         let Some(leading) = self.leading.as_mut().filter(|_| is_current) else { return };
         let Some(progress) = leading.followers.get_mut(&from) else { return };
-        if matched > last {
+        // This answers a message of an earlier term, which has waited in a slow link. It frees no room for further ones.
+        let is_stale = is_revised && matched == 0 && (progress.bulk.is_some() || progress.is_installing);
+        if matched > last || is_stale {
             return;
         }
         progress.on_acknowledged(matched, cx.now);
         progress.counts = counts;
         progress.is_spare = matched <= self.commit_index;
-        if !leading.followers.values().any(|progress| progress.is_installing) {
+        let is_removed = progress.removed_at.is_some();
+        // After an election, the follower of an interrupted transfer may not have answered yet.
+        let may_install = |progress: &Progress| {
+            progress.is_installing || is_revised && progress.is_probing && progress.is_on_slow_link(cx.now)
+        };
+        if !leading.followers.values().any(may_install) {
             self.retired.push_state(leading.offer.take().map(|offer| offer.state));
+        }
+        if is_removed {
+            self.forget_removed_members(cx.now);
         }
         self.advance_commit_index(cx);
         self.admit_backlog(cx);
@@ -298,7 +345,9 @@ impl<M: Machine> Group<M> {
     ) {
         self.step_election(|raft, cx| raft.hear_term(term, cx), cx);
         let is_current = term == self.term();
-        let common = self.log.last_possible_match(common).index;
+        // A batch that the follower must reject would only keep a slow link from the snapshot.
+        let needs_snapshot = common.index < self.log.base().index && self.is_revised(cx);
+        let common = if needs_snapshot { common.index } else { self.log.last_possible_match(common).index };
         let Some(leading) = self.leading.as_mut().filter(|_| is_current) else { return };
         let Some(progress) = leading.followers.get_mut(&from) else { return };
         if progress.is_stale_rejection(after) {
@@ -342,7 +391,8 @@ impl<M: Machine> Group<M> {
             // In an idle log, a new member gets its first entries when it answers a heartbeat. A member that waits for its recovery
             // peers answers none. So the leader also probes a follower to which it has sent nothing yet.
             let waits = !progress.is_idle() || progress.is_installing || progress.is_probing;
-            if waits && cx.now.since(progress.sent_at) >= patience {
+            let queueing = if self.is_revised(cx) { progress.queueing_allowance() } else { Duration::ZERO };
+            if waits && cx.now.since(progress.sent_at) >= patience + queueing {
                 late.push(*node);
             }
         }
@@ -370,13 +420,16 @@ impl<M: Machine> Group<M> {
 
     /// The index up to which the log may be compacted, so that followers which are catching up keep the entries that they need.
     /// Otherwise, a transfer that takes longer than two checkpoints would start anew for ever.
-    pub(super) fn compaction_limit(&self, now: Time) -> u64 {
+    pub(super) fn compaction_limit(&self, cx: &Cx<'_, M>) -> u64 {
         let Some(leading) = &self.leading else { return u64::MAX };
+        let is_served = |progress: &&Progress| {
+            progress.is_catching_up(cx.now) || self.is_revised(cx) && progress.is_on_slow_link(cx.now)
+        };
         let last_held = |progress: &Progress| match &leading.offer {
             Some(offer) if progress.is_installing => offer.state.at.index,
             _ => progress.match_index,
         };
-        let held = leading.followers.values().filter(|progress| progress.is_catching_up(now)).map(last_held);
+        let held = leading.followers.values().filter(is_served).map(last_held);
         held.filter(|index| self.log.bytes_after(*index) <= RETAINED_BYTES_MAX).min().unwrap_or(u64::MAX)
     }
 
@@ -455,6 +508,7 @@ impl<M: Machine> Group<M> {
             leading.transfer = None;
         }
         self.await_checkpoint_fsync(cx);
+        self.forget_removed_members(cx.now);
         self.resend_unanswered(cx);
         self.admit_backlog(cx);
         self.advance_member_change(cx);
@@ -482,8 +536,8 @@ impl<M: Machine> Group<M> {
         if self.members.current_index() > 0 {
             let members = self.members.current();
             debug_assert!(
-                leading.followers.keys().all(|node| members.contains(*node)),
-                "only members get the log"
+                leading.followers.iter().all(|(node, it)| members.contains(*node) == it.removed_at.is_none()),
+                "only members get the log, and those that must learn of their removal"
             );
             debug_assert!(
                 members.voters.iter().all(|node| *node == self.me || leading.followers.contains_key(node)),

@@ -26,6 +26,10 @@ const CONGESTION_BACKOFF: Duration = Duration::from_secs(30);
 const CONTROL_LANE_ENTRY_BYTES_MAX: usize = 10 << 10;
 /// A follower is catching up if it has acknowledged a long batch or asked for a long page within this time.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time of a short batch at 32 kbit/s.
+const SHORT_BATCH_TIME_MAX: Duration = Duration::from_secs(1);
+/// The longest outage of a slow link through which the leader keeps what the follower needs next.
+const OUTAGE_MAX: Duration = Duration::from_secs(120);
 
 /// The long batches that are in flight to a follower on the bulk lane.
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -79,6 +83,12 @@ pub(super) struct Progress {
     /// When the answer to a heartbeat last showed that the bulk lane is congested.
     #[serde(skip_serializing_if = "Option::is_none")]
     congested_at: Option<Time>,
+    /// When the bulk lane was last congested, or the follower last asked for a part of a snapshot.
+    #[serde(skip)]
+    pub(super) slow_at: Option<Time>,
+    /// If the node is no longer a member: when it was removed, or has last asked about that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) removed_at: Option<Time>,
 }
 
 impl Progress {
@@ -98,6 +108,8 @@ impl Progress {
             bulk_progress_at: None,
             advances: 0,
             congested_at: None,
+            slow_at: None,
+            removed_at: None,
         }
     }
 
@@ -117,6 +129,7 @@ impl Progress {
         let is_stuck =
             |flight: &BulkInFlight| last <= flight.after && now.since(flight.since) >= CONGESTION_DELAY;
         let Some(flight) = self.bulk.filter(is_stuck) else { return };
+        self.slow_at = Some(now);
         let is_news = self.congested_at.replace(now).is_none();
         // The batch may wait for half a minute, and all commits with it. So its entries are resent, if they can overtake it.
         if is_news && log.bytes_between(flight.after, flight.after + 1) <= CONTROL_LANE_ENTRY_BYTES_MAX {
@@ -132,6 +145,17 @@ impl Progress {
 
     pub(super) fn is_catching_up(&self, now: Time) -> bool {
         self.is_congested(now) || self.bulk_progress_at.is_some_and(|at| now.since(at) < CATCH_UP_TIMEOUT)
+    }
+
+    /// Whether the follower was catching up slowly not long ago. If it is silent now, its link may only be down for a while.
+    pub(super) fn is_on_slow_link(&self, now: Time) -> bool {
+        self.slow_at.is_some_and(|at| now.since(at) < OUTAGE_MAX)
+    }
+
+    /// The time that the short batches in flight may need on a congested link. To repeat them sooner would only lengthen its queue.
+    pub(super) fn queueing_allowance(&self) -> Duration {
+        let is_slow = self.congested_at.is_some() && self.bulk.is_none();
+        if is_slow { SHORT_BATCH_TIME_MAX * u64::from(self.in_flight) } else { Duration::ZERO }
     }
 
     /// The maximum number of bytes in the next batch, unless its first entry is longer.

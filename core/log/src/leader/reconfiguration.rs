@@ -25,7 +25,9 @@ impl<M: Machine> Group<M> {
             return;
         }
         let next = match change {
-            _ if members.includes_change(change) => return self.send_answer(asker, self.group_status(), cx),
+            _ if members.includes_change(change) => {
+                return self.send_answer(asker, self.group_status(cx), cx);
+            }
             MemberChange::Add(node) | MemberChange::AddLearner(node) if !self.is_cluster_node(node) => {
                 Err(MemberError::Unknown)
             }
@@ -124,7 +126,7 @@ impl<M: Machine> Group<M> {
             None => {
                 let made = leading.changing.extract_if(.., |(_, change)| members.includes_change(*change));
                 for (asker, _) in made.collect::<Vec<_>>() {
-                    self.send_answer(asker, self.group_status(), cx);
+                    self.send_answer(asker, self.group_status(cx), cx);
                 }
                 return;
             }
@@ -134,8 +136,11 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    pub(crate) fn group_status(&self) -> Outcome<M::Answer> {
+    pub(crate) fn group_status(&self, cx: &Cx<'_, M>) -> Outcome<M::Answer> {
         let followers = self.leading.iter().flat_map(|leading| leading.followers.iter());
+        let followers = followers.filter(|(node, progress)| {
+            progress.removed_at.is_none() && (self.raft.hears(**node, cx.now) || !self.is_revised(cx))
+        });
         let followers = followers.map(|(node, progress)| (*node, progress.match_index));
         let own = self.leading.as_ref().map(|leading| (self.me, leading.stored));
         Outcome::Status(Box::new(GroupStatus {
@@ -152,7 +157,7 @@ impl<M: Machine> Group<M> {
         if !self.members.current().is_voter(to) {
             return self.send_answer(asker, Outcome::Refused(MemberError::NoVote.into()), cx);
         }
-        let status = self.group_status();
+        let status = self.group_status(cx);
         if let Some(leading) = self.leading.as_mut().filter(|_| to != self.me) {
             leading.transfer = Some(LeadershipTransfer { to, since: cx.now });
         }
@@ -191,8 +196,8 @@ impl<M: Machine> Group<M> {
         {
             last -= 1;
         }
-        if leading.followers.get(&to).is_some_and(|progress| progress.counts && progress.match_index >= last)
-        {
+        let successor = leading.followers.get(&to).filter(|progress| progress.removed_at.is_none());
+        if successor.is_some_and(|progress| progress.counts && progress.match_index >= last) {
             cx.send_now(to, Message::TakeOver { term: self.term() });
             self.step_election(Raft::resign, cx);
         }

@@ -2,17 +2,21 @@
 //!
 //! A follower asks for the page that it needs next, and asks again at each repeated offer. So a `Fetch` acknowledges all
 //! earlier pages, and a repeated one does not show that a page is lost.
+//!
+//! A page may take longer than a slow link stays up. So once a page is overdue, the leader sends one short piece at a time, and the
+//! follower keeps them. Whole pages return when the pieces have grown to their size.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
 use seedbed_contract::progress::time_at_min_rate;
-use seedbed_contract::{Duration, Machine, NodeId, Time};
+use seedbed_contract::{Duration, Machine, NodeId, Page, Time};
 use seedbed_core_elections::raft::Position;
 use serde::Serialize;
 
 use crate::group::{Cx, Group};
-use crate::messages::{Message, SHORT_BATCH_BYTES_MAX};
+use crate::messages::{Message, PagePiece, SHORT_BATCH_BYTES_MAX};
+use crate::piece_size::PieceSize;
 
 /// No further page is sent to a follower while this many bytes are in flight to it.
 const WINDOW_BYTES: usize = 2 << 20;
@@ -21,6 +25,8 @@ const PAGES_PER_FETCH: usize = 2;
 /// The window does not grow while pages take longer than this. So on a narrow link, a retransmission repeats few pages.
 const PAGE_DELAY_MAX: Duration = Duration::from_secs(1);
 const BACKOFF_DOUBLINGS_MAX: u32 = 4;
+/// The length of a usual page. A link that carries longer pieces in time needs none.
+const PIECE_BYTES_MAX: u64 = 64 << 10;
 
 /// The pages of a snapshot that are in flight to one follower.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -35,6 +41,57 @@ pub(super) struct PageWindow {
     /// How often the timeout is doubled. Only a page that was sent once ends the backoff, as in Karn's algorithm.
     doublings: u32,
     is_retransmitted: bool,
+    /// While pieces take the place of whole pages.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pieces: Option<PieceFlow>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct PieceFlow {
+    size: PieceSize,
+    in_flight: Option<SentPiece>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct SentPiece {
+    /// The cursor of its page, and its offset there.
+    start: (Bytes, u64),
+    /// What the follower asks for when it has the piece. `None` after the last one.
+    end: Option<(Bytes, u64)>,
+    /// Whether its time tells how well the size fits. That of the short rest of a page does not.
+    is_sample: bool,
+    sent_at: Time,
+}
+
+impl PieceFlow {
+    const INITIAL: Self = Self { size: PieceSize::INITIAL, in_flight: None };
+
+    /// Records that the follower needs the bytes from `start` on next. Returns false if those are in flight, and not overdue.
+    fn on_fetch(&mut self, start: &(Bytes, u64), now: Time) -> bool {
+        let Some(sent) = &self.in_flight else { return true };
+        let took = now.since(sent.sent_at);
+        if sent.start == *start {
+            if took < PieceSize::TIME_MAX {
+                return false;
+            }
+            self.size.on_lost();
+        } else if sent.is_sample && sent.end.as_ref() == Some(start) {
+            self.size.on_acknowledged(took);
+        }
+        true
+    }
+
+    /// Cuts the next piece from a page, and records that it is in flight.
+    fn cut(&mut self, (place, offset): (Bytes, u64), page: Page, now: Time) -> PagePiece {
+        let length = page.bytes.len() as u64;
+        let from = offset.min(length);
+        let to = length.min(from + self.size.bytes());
+        let is_last = to == length;
+        let end = if is_last { page.next.clone().map(|next| (next, 0)) } else { Some((place.clone(), to)) };
+        let is_sample = to - from == self.size.bytes() || offset == 0;
+        self.in_flight = Some(SentPiece { start: (place, offset), end, is_sample, sent_at: now });
+        PagePiece { offset, bytes: page.bytes.slice(from as usize..to as usize), is_last, next: page.next }
+    }
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -58,6 +115,11 @@ impl PageWindow {
         let length = self.sent.front().map_or(0, |page| page.length);
         let timeout = (PAGE_DELAY_MAX + time_at_min_rate(length as u64)) * (1 << self.doublings);
         !self.is_bulk() || now.since(self.since) >= timeout
+    }
+
+    /// Whether the follower asks again for a long page that it should have by now.
+    fn has_lost(&self, place: &Bytes, now: Time) -> bool {
+        self.sent.front().is_some_and(|page| page.place == place) && self.is_bulk() && self.is_overdue(now)
     }
 
     /// Records that the follower needs the page at `place` next. Returns how many pages may be sent.
@@ -94,12 +156,59 @@ impl PageWindow {
 }
 
 impl<M: Machine> Group<M> {
-    /// Answers a follower's `Fetch` with as many pages of the offered snapshot as the window allows.
+    /// Answers a follower's `Fetch` with as many pages of the offered snapshot as the window allows, or with a piece of one.
     pub(crate) fn on_page_request(&mut self, from: NodeId, at: Position, place: &Bytes, cx: &mut Cx<'_, M>) {
+        let window = self.leading.as_ref().and_then(|leading| leading.followers.get(&from)?.pages.as_ref());
+        let needs_pieces = window.is_some_and(|window| {
+            window.at == at && (window.pieces.is_some() || window.has_lost(place, cx.now))
+        });
+        if needs_pieces && self.is_revised(cx) {
+            self.on_piece_request(from, at, place, 0, cx);
+        } else {
+            self.send_pages(from, at, place, cx);
+        }
+    }
+
+    /// Answers a follower's `FetchPiece` with the next piece, or with whole pages if the link has become fast.
+    pub(crate) fn on_piece_request(
+        &mut self,
+        from: NodeId,
+        at: Position,
+        place: &Bytes,
+        offset: u64,
+        cx: &mut Cx<'_, M>,
+    ) {
         let Some(leading) = &mut self.leading else { return };
         let Some(offer) = leading.offer.as_mut().filter(|offer| offer.state.at == at) else { return };
         let Some(progress) = leading.followers.get_mut(&from) else { return };
-        progress.sent_at = cx.now;
+        (progress.sent_at, progress.slow_at) = (cx.now, Some(cx.now));
+        progress.pages.take_if(|window| window.at != at);
+        let window =
+            progress.pages.get_or_insert_with(|| Box::new(PageWindow { at, ..PageWindow::default() }));
+        let flow = window.pieces.get_or_insert(PieceFlow::INITIAL);
+        let start = (place.clone(), offset);
+        if flow.in_flight.as_ref().is_some_and(|sent| sent.start != start) {
+            progress.advances += 1;
+            progress.bulk_progress_at = Some(cx.now);
+        }
+        if !flow.on_fetch(&start, cx.now) {
+            return;
+        }
+        if flow.size.bytes() > PIECE_BYTES_MAX && offset == 0 {
+            progress.pages = None;
+            return self.send_pages(from, at, place, cx);
+        }
+        if let Some(page) = offer.state.encode_page(place) {
+            let piece = Box::new(flow.cut(start, page, cx.now));
+            cx.send_now(from, Message::Piece { at, place: place.clone(), piece });
+        }
+    }
+
+    fn send_pages(&mut self, from: NodeId, at: Position, place: &Bytes, cx: &mut Cx<'_, M>) {
+        let Some(leading) = &mut self.leading else { return };
+        let Some(offer) = leading.offer.as_mut().filter(|offer| offer.state.at == at) else { return };
+        let Some(progress) = leading.followers.get_mut(&from) else { return };
+        (progress.sent_at, progress.slow_at) = (cx.now, Some(cx.now));
         progress.pages.take_if(|window| window.at != at);
         let window =
             progress.pages.get_or_insert_with(|| Box::new(PageWindow { at, ..PageWindow::default() }));

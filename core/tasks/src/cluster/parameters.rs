@@ -388,6 +388,7 @@ fn log_config(
     let log = replication::Parameters { flaw, ..parameters.log.clone() };
     // A new log begins with all hubs. An existing one may have fewer voters, because `replicas` can be raised.
     let log = replication::Config::new(&log, replicas, rules.as_compatible())?.growing_to(replicas);
+    let log = log.revised_in(super::upgrade::TERMS_AND_PERMITS);
     let log = if parameters.any_hub { log.on_all_nodes().among(nodes) } else { log };
     Ok(if parameters.durable { log } else { log.volatile() })
 }

@@ -379,7 +379,11 @@ impl Probe<Files> for FilesProbe {
                     self.rebuilding.on_orders(leader, to, chunks);
                 }
             }
-            Observation::Sent { from, to, message: Message::Fetched(id) } => {
+            Observation::Sent {
+                from,
+                to,
+                message: Message::Fetched(id) | Message::FetchedPiece(crate::Piece { id, offset: 0, .. }),
+            } => {
                 self.rebuilding.on_fetched(from, to, *id, view, findings);
             }
             Observation::Down { node } => {

@@ -29,7 +29,7 @@ impl Rebuilds {
         let Some(sender) = view.state(from) else { return };
         match message {
             Message::Copy(chunks) => self.on_orders(sender, to, chunks, view, rows),
-            Message::Fetched(id) => {
+            Message::Fetched(id) | Message::FetchedPiece(crate::Piece { id, offset: 0, .. }) => {
                 if view.state(to).is_some_and(|receiver| receiver.inventory.is_copying(*id))
                     && view.blob(from, *id).is_none_or(|state| state == BlobState::Intact)
                     && let Some(held) = sender.inventory.chunks.get(id)

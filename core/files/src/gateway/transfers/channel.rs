@@ -4,11 +4,12 @@ use std::collections::VecDeque;
 
 use seedbed_contract::progress::time_at_min_rate;
 use seedbed_contract::{Blob, BlobId, Duration, NodeId, Time};
+use seedbed_core_log::PieceSize;
 use serde::Serialize;
 
 use super::Direction;
 use super::pace::{Pace, scaled};
-use crate::{CHUNK, Cx, Message, Parameters, wire};
+use crate::{CHUNK, Cx, Message, Parameters, Piece, wire};
 
 /// The window to the node's own disk, where no link limits it.
 const OWN_WINDOW: u64 = 16 << 20;
@@ -37,6 +38,9 @@ pub(crate) struct Channel {
     pub(crate) pace: Pace,
     /// Until when the node counts as much slower than another one.
     pub(super) lags_until: Time,
+    /// While chunks travel in [pieces](super::pieces), the size of those.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    piece_size: Option<PieceSize>,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -45,6 +49,26 @@ pub(super) struct Queued {
     pub(super) length: u64,
     /// The content of a chunk that is to be stored. None for a chunk that is to be fetched.
     pub(super) blob: Option<Blob>,
+    /// The number of its first bytes that the receiver is known to have.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) offset: u64,
+}
+
+const fn is_zero(number: &u64) -> bool {
+    *number == 0
+}
+
+impl Queued {
+    /// Sends the next `length` bytes, or asks for them.
+    fn send_piece(&self, to: NodeId, length: u64, cx: &mut Cx<'_>) {
+        match &self.blob {
+            Some(blob) => {
+                let (piece, content) = Piece::cut(blob, self.offset, length);
+                cx.send_blob_now(to, Message::StorePiece(piece), content);
+            }
+            None => cx.send_now(to, Message::FetchPiece { id: self.id, offset: self.offset, length }),
+        }
+    }
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -55,6 +79,9 @@ struct InFlight {
     stage: Stage,
     /// Nobody waits for it. It may still be on the link, so it keeps its room, and a retry waits for it.
     is_abandoned: bool,
+    /// If only a piece is in flight, its chunk.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    piece_of: Option<Queued>,
 }
 
 /// What the markers tell about a chunk without an answer.
@@ -81,6 +108,10 @@ pub(super) enum Failure {
 impl Channel {
     pub(crate) fn is_idle(&self) -> bool {
         self.in_flight.is_empty() && self.queue.is_empty()
+    }
+
+    pub(super) const fn has_pieces(&self) -> bool {
+        self.piece_size.is_some()
     }
 
     pub(super) fn load(&self) -> u64 {
@@ -149,12 +180,16 @@ impl Channel {
             if to == cx.me { OWN_WINDOW } else { configured + self.pace.bytes_on_wire().min(configured) };
         let mut sent = Vec::new();
         while self.bytes < window
-            && let Some(Queued { id, length, blob }) = self.queue.pop_front()
+            && (!self.has_pieces() || self.in_flight.is_empty())
+            && let Some(chunk) = self.queue.pop_front()
         {
-            match blob {
-                Some(blob) => cx.send_blob_now(to, Message::Store, blob),
-                None => cx.send_now(to, Message::Fetch(id)),
+            let (id, piece_length) = (chunk.id, self.next_piece_length(&chunk));
+            match (piece_length, &chunk.blob) {
+                (Some(length), _) => chunk.send_piece(to, length, cx),
+                (None, Some(blob)) => cx.send_blob_now(to, Message::Store, blob.clone()),
+                (None, None) => cx.send_now(to, Message::Fetch(id)),
             }
+            let length = piece_length.unwrap_or(chunk.length);
             if self.in_flight.is_empty() {
                 self.since = cx.now;
                 self.delivered = cx.now;
@@ -165,11 +200,50 @@ impl Channel {
                 sent: cx.now,
                 stage: Stage::OnLink,
                 is_abandoned: false,
+                piece_of: piece_length.map(|_| chunk),
             });
             self.bytes += length;
             sent.push(id);
         }
         sent
+    }
+
+    /// `None` if the chunk travels whole.
+    fn next_piece_length(&self, chunk: &Queued) -> Option<u64> {
+        let rest = chunk.length.saturating_sub(chunk.offset).max(1);
+        match self.piece_size {
+            // The receiver may have this piece from an earlier attempt. Its answer says where to go on.
+            Some(_) if chunk.offset == 0 => Some(PieceSize::MIN.bytes()),
+            Some(size) => Some(size.bytes().min(rest)),
+            None => (chunk.offset > 0).then_some(rest),
+        }
+    }
+
+    /// Records that the receiver has the first `kept` bytes of a chunk, and queues the rest. Returns whether that is more than before.
+    pub(super) fn on_piece_answer(&mut self, id: BlobId, kept: u64, now: Time) -> bool {
+        let Some(sent) = self.in_flight.iter().find(|sent| sent.id == id) else { return false };
+        // An answer without news is that to a repeated piece. The piece in flight has its own.
+        let Some(chunk) = sent.piece_of.clone().filter(|chunk| chunk.offset != kept) else { return false };
+        let has_advanced = kept > chunk.offset;
+        if !sent.is_abandoned {
+            self.queue.push_front(Queued { offset: kept, ..chunk });
+        }
+        self.on_answer(id, true, now);
+        has_advanced
+    }
+
+    /// Reacts to a failure. A link that has answered pings while it held a chunk back is slow, and may never be up for a whole chunk.
+    pub(super) fn shorten_pieces(&mut self, parameters: &Parameters) {
+        let Some(oldest) = self.in_flight.front() else { return };
+        match &mut self.piece_size {
+            Some(size) if oldest.piece_of.is_some() && !oldest.is_abandoned => size.on_lost(),
+            None if oldest.stage == Stage::OnLink
+                && self.heard.since(self.since) >= parameters.probe_interval() =>
+            {
+                self.piece_size = Some(PieceSize::INITIAL);
+            }
+            _ => {}
+        }
     }
 
     pub(super) fn cancel(&mut self, id: BlobId) {
@@ -182,6 +256,10 @@ impl Channel {
         if is_delivered {
             self.pace.note(answered.length, now.since(self.delivered), now.since(answered.sent));
             self.delivered = now;
+            if let Some(size) = self.piece_size.as_mut().filter(|size| size.bytes() == answered.length) {
+                size.on_acknowledged(now.since(answered.sent));
+            }
+            self.piece_size.take_if(|size| size.bytes() >= CHUNK as u64);
         }
         self.heard = now;
         // Earlier markers are lost, or went to a node that answers none.
@@ -220,6 +298,23 @@ impl Channel {
         }
     }
 
+    /// Handles a pong that ends an outage of a link with pieces, and returns whether this one does. The piece in flight is lost.
+    pub(super) fn resume_if_back(&mut self, from: NodeId, parameters: &Parameters, cx: &mut Cx<'_>) -> bool {
+        let was_down = self.pinged.is_some_and(|pinged| cx.now.since(pinged) >= parameters.grace());
+        if !was_down || !self.has_pieces() {
+            return false;
+        }
+        self.markers.clear();
+        self.remove_all(cx.now, |sent| sent.is_abandoned && sent.piece_of.is_some());
+        for sent in &mut self.in_flight {
+            if let Some(chunk) = &sent.piece_of {
+                chunk.send_piece(from, sent.length, cx);
+                (sent.sent, sent.stage) = (cx.now, Stage::OnLink);
+            }
+        }
+        true
+    }
+
     /// A marker follows each pong, so none pile up for a node that cannot be reached.
     pub(super) fn on_pong(&mut self, from: NodeId, direction: Direction, cx: &mut Cx<'_>) {
         self.heard = cx.now;
@@ -229,9 +324,16 @@ impl Channel {
         }
     }
 
-    pub(super) fn on_marker(&mut self, now: Time, parameters: &Parameters) {
+    pub(super) fn on_marker(&mut self, from: NodeId, parameters: &Parameters, cx: &mut Cx<'_>) {
+        let now = cx.now;
         let Some(marker) = self.markers.pop_front() else { return };
         for passed in self.in_flight.iter_mut().take_while(|sent| sent.sent < marker) {
+            // The piece is probably lost. To wait for proof would cost more of a short contact than to repeat it.
+            if let Some(chunk) =
+                passed.piece_of.as_ref().filter(|_| passed.stage == Stage::OnLink && !passed.is_abandoned)
+            {
+                chunk.send_piece(from, passed.length, cx);
+            }
             passed.stage = match passed.stage {
                 Stage::OnLink => Stage::AtDisk(now),
                 // A timer would not do: a fetched chunk takes the link only after the disk.
@@ -267,7 +369,13 @@ impl Channel {
     pub(super) fn give_up(&mut self, failure: Failure, now: Time) -> Vec<BlobId> {
         match failure {
             Failure::Lost => self.remove_all(now, |sent| sent.stage == Stage::Overdue),
-            Failure::Expired => std::mem::take(self).chunks().collect(),
+            Failure::Expired => {
+                let expired = std::mem::take(self);
+                if expired.has_pieces() {
+                    (self.piece_size, self.since) = (expired.piece_size, now);
+                }
+                expired.chunks().collect()
+            }
             Failure::Silent => {
                 let failed = self.chunks().collect();
                 self.queue.clear();

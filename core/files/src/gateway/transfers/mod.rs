@@ -13,10 +13,13 @@
 //! The node then sends nothing twice, and acknowledges a chunk once all its copies have arrived. A peer *lags* if a chunk takes
 //! over a second, and `LAG_FACTOR` times as long as with another peer. Downloads then prefer other peers. Uploads go on with
 //! their quorum, and repair adds the missing copies.
+//!
+//! If a slow link fails, its chunks travel in [pieces] from then on, until it is fast again.
 
 mod channel;
 mod pace;
 mod patience;
+mod pieces;
 
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Blob, BlobId, Duration, NodeId, Time};
@@ -24,6 +27,8 @@ use serde::Serialize;
 
 use self::channel::{Channel, Failure, Queued};
 pub(crate) use self::patience::Patience;
+use self::pieces::{OUTAGE_MAX, PartialChunks};
+use crate::catalogue::WITH_PIECES;
 use crate::{Cx, Files, Parameters};
 
 /// A node that has not answered, or that lags, is avoided for this many timeouts.
@@ -46,9 +51,16 @@ pub(crate) struct Transfers {
     channels: OrderedMap<(NodeId, Direction), Channel>,
     /// The nodes that do not answer, and until when others are preferred.
     suspects: OrderedMap<NodeId, Time>,
+    #[serde(skip_serializing_if = "PartialChunks::is_empty")]
+    partial: PartialChunks,
 }
 
 impl Transfers {
+    /// Whether pieces of a chunk have arrived so recently that their link may return.
+    pub(crate) fn has_begun(&self, id: BlobId, now: Time) -> bool {
+        self.partial.advanced_at(id).is_some_and(|at| now.since(at) < OUTAGE_MAX)
+    }
+
     pub(crate) fn is_suspect(&self, node: NodeId) -> bool {
         self.suspects.contains_key(&node)
     }
@@ -118,7 +130,7 @@ impl Transfers {
         let direction = if blob.is_some() { Direction::Store } else { Direction::Fetch };
         self.channels.entry((node, direction)).or_default().begin(
             node,
-            Queued { id, length, blob },
+            Queued { id, length, blob, offset: 0 },
             parameters,
             cx,
         )
@@ -128,14 +140,6 @@ impl Transfers {
     pub(crate) fn cancel(&mut self, direction: Direction, id: BlobId) {
         for (_, channel) in self.channels.iter_mut().filter(|((_, way), _)| *way == direction) {
             channel.cancel(id);
-        }
-    }
-
-    pub(crate) fn on_pong(&mut self, from: NodeId, cx: &mut Cx<'_>) {
-        for direction in DIRECTIONS {
-            if let Some(channel) = self.channels.get_mut(&(from, direction)) {
-                channel.on_pong(from, direction, cx);
-            }
         }
     }
 
@@ -176,9 +180,25 @@ impl Files {
         self.fill_window(node, direction, cx);
     }
 
+    pub(crate) fn on_transfer_pong(&mut self, from: NodeId, cx: &mut Cx<'_>) {
+        for direction in DIRECTIONS {
+            let Some(channel) = self.transfers.channels.get_mut(&(from, direction)) else { continue };
+            let is_back = channel.resume_if_back(from, &self.config.parameters, cx);
+            channel.on_pong(from, direction, cx);
+            if is_back {
+                // The contact may be short, so no pause before a retry must use it up.
+                self.transfers.suspects.remove(&from);
+                self.reads.values_mut().for_each(|read| read.patience.end_pause());
+                self.shard_reads.values_mut().for_each(|read| read.patience.end_pause());
+                self.writes.values_mut().for_each(|write| write.patience.end_pause());
+                self.fill_window(from, direction, cx);
+            }
+        }
+    }
+
     pub(crate) fn on_marker_passed(&mut self, node: NodeId, direction: Direction, cx: &mut Cx<'_>) {
         let Some(channel) = self.transfers.channels.get_mut(&(node, direction)) else { return };
-        channel.on_marker(cx.now, &self.config.parameters);
+        channel.on_marker(node, &self.config.parameters, cx);
         self.fill_window(node, direction, cx);
     }
 
@@ -194,9 +214,11 @@ impl Files {
     pub(crate) fn watch_transfers(&mut self, cx: &mut Cx<'_>) {
         let remembered = self.config.parameters.timeout * REMEMBERED;
         self.transfers.suspects.retain(|_, until| cx.now < *until);
-        self.transfers
-            .channels
-            .retain(|_, channel| !channel.is_idle() || cx.now.since(channel.since) < remembered);
+        self.transfers.partial.forget_if_stale(cx.now);
+        self.transfers.channels.retain(|_, channel| {
+            let remembered = if channel.has_pieces() { OUTAGE_MAX } else { remembered };
+            !channel.is_idle() || cx.now.since(channel.since) < remembered
+        });
         for (node, direction) in self.transfers.channels.keys().copied().collect::<Vec<_>>() {
             self.watch_channel(node, direction, cx);
         }
@@ -235,6 +257,9 @@ impl Files {
 
     fn fail_transfers(&mut self, node: NodeId, direction: Direction, failure: Failure, cx: &mut Cx<'_>) {
         let Some(channel) = self.transfers.channels.get_mut(&(node, direction)) else { return };
+        if cx.version >= WITH_PIECES {
+            channel.shorten_pieces(&self.config.parameters);
+        }
         for id in channel.give_up(failure, cx.now) {
             match direction {
                 Direction::Store => self.replace_copy(node, id, cx),

@@ -44,6 +44,16 @@ impl Patience {
         now < self.deadline
     }
 
+    /// A piece of the chunk has arrived, so earlier stalls were those of a link that returns.
+    pub(crate) fn on_progress(&mut self, now: Time, parameters: &Parameters) {
+        self.stalls = 0;
+        self.deadline = self.deadline.max(now + parameters.log.patience);
+    }
+
+    pub(crate) const fn end_pause(&mut self) {
+        self.next_retry = self.began;
+    }
+
     /// Whether a retry is due. If so, the next pause begins.
     pub(crate) fn take_retry(&mut self, now: Time, parameters: &Parameters) -> bool {
         let is_due = self.next_retry <= now;

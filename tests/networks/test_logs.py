@@ -21,7 +21,7 @@ def store_values(node, count):
 def test_a_member_joins_with_a_snapshot_that_crosses_the_link_once():
     with cluster("kv", LOOPBACK, settings=SETTINGS) as store:
         stays, _, joins = store.nodes
-        store.seedbed("members", "remove", "n2", at=[stays])
+        store.seedbed("members", "remove", "n2", "--force", at=[stays])
         values = store_values(stays, 50)
         store.network.shape = Shape(0.04, 4)
         before = store.network.bytes_carried

@@ -149,3 +149,35 @@ fn a_planted_flaw_is_told_by_up_the_log_and_status() {
         fs::remove_dir_all(fixture.path("cloud")).unwrap();
     }
 }
+
+#[test]
+fn a_removed_voter_is_ready_and_the_last_spare_one_goes_only_by_force() {
+    const LOGS: [&str; 5] = ["access", "cache", "files", "kv", "services"];
+    let file = "nodes = 4\nvoters = [0, 1, 2, 3]\n[service.access]\n[service.files]\n[service.kv]\n[service.services]\n\
+                [service.cache]\norigin = 'files:site'\nlisten = '127.0.0.1:0'";
+    let mut fixture = Fixture::up_with("removed-voters", "cloud", file, &[]);
+    fixture.ready(&[0, 1, 2, 3]);
+    fixture.kill(3);
+    let admin = Client::of(&fixture, 0, ADMIN);
+    let is_refused = |change: &str, service: &str, left: &str| {
+        within_showing("the refusal", || {
+            let output = admin.run(&format!("members {change} --service {service}"));
+            assert_ne!(output.code, Some(0), "{output:?}");
+            if output.err.contains(left) && output.err.contains("--force") { Ok(()) } else { Err(output) }
+        });
+    };
+    for service in LOGS {
+        within("the leader to miss n3", || {
+            admin.run(&format!("members list --service {service}")).out.contains("unknown").then_some(())
+        });
+        is_refused("remove n2", service, "2 of 3 voters");
+        repeat_until_done(&admin, &format!("members remove n3 --service {service}"));
+        is_refused("add n2 --learner", service, "2 of 2 voters");
+        repeat_until_done(&admin, &format!("members remove n2 --force --service {service}"));
+    }
+    fixture.kill(2);
+    for node in [2, 3] {
+        fixture.restart(node);
+    }
+    fixture.ready(&[0, 1, 2, 3]);
+}

@@ -18,13 +18,13 @@ const DEFAULT_SERVICE: &str = "kv";
 #[command(after_help = "Examples, with the nodes that `seedbed up kv --detach` starts:
   export SEEDBED_API=http://127.0.0.1:7400 SEEDBED_TOKEN_FILE=.seedbed/kv/token
   seedbed members list
-  seedbed members remove n2
+  seedbed members remove n2 --force
   seedbed members add n2
   seedbed members lead n1
 
 Exit codes:
   0  done
-  1  the change did not end in time, or another one is under way
+  1  the change did not end in time, another one is under way, or too few voters would work
   2  the request is invalid, or the node cannot be reached")]
 pub struct Members {
     #[command(subcommand)]
@@ -53,6 +53,9 @@ enum Verb {
         /// Give the node no vote.
         #[arg(long)]
         learner: bool,
+        /// Continue although the next failure would stop the log.
+        #[arg(long, requires = "learner")]
+        force: bool,
     },
     /// Take a node out of the log. It stays in the cluster, and forwards requests.
     Remove {
@@ -60,6 +63,9 @@ enum Verb {
         endpoint: Endpoint,
         /// The node, such as n3, or the name of its machine.
         node: String,
+        /// Continue although the next failure would stop the log.
+        #[arg(long)]
+        force: bool,
     },
     /// Transfer leadership to a voter, for example before the machine of the leader is stopped.
     Lead {
@@ -83,9 +89,9 @@ impl Members {
         };
         settle(match &self.verb {
             Verb::List { endpoint, json } => list(endpoint, path, *json),
-            Verb::Add { endpoint, node, learner: false } => change(endpoint, path, "add", node),
-            Verb::Add { endpoint, node, .. } => change(endpoint, path, "add_learner", node),
-            Verb::Remove { endpoint, node } => change(endpoint, path, "remove", node),
+            Verb::Add { endpoint, node, learner: false, .. } => change(endpoint, path, "add", node, false),
+            Verb::Add { endpoint, node, force, .. } => change(endpoint, path, "add_learner", node, *force),
+            Verb::Remove { endpoint, node, force } => change(endpoint, path, "remove", node, *force),
             Verb::Lead { endpoint, node } => lead(endpoint, path, node),
         })
     }
@@ -148,9 +154,13 @@ fn list(endpoint: &Endpoint, path: &str, json: bool) -> Done {
     Ok(Verdict::Holds)
 }
 
-fn change(endpoint: &Endpoint, path: &str, action: &str, node: &str) -> Done {
+fn change(endpoint: &Endpoint, path: &str, action: &str, node: &str, force: bool) -> Done {
     let client = endpoint.client()?;
-    let group = client.post(path, &json!({ action: number_of(&client, node)? }))?;
+    let mut body = json!({ action: number_of(&client, node)? });
+    if force {
+        body["force"] = true.into();
+    }
+    let group = client.post(path, &body)?;
     print(&table(&group, &Names::fetch(&client).unwrap_or_default()))?;
     Ok(Verdict::Holds)
 }

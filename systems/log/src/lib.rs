@@ -3,6 +3,7 @@
 
 mod asking;
 pub mod commands;
+pub mod guard;
 pub mod hook;
 mod names;
 pub mod stored;

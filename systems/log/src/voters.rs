@@ -7,9 +7,11 @@ use seedbed_contract::{NodeId, Subject};
 use seedbed_core_log::{Command, Group, GroupStatus, MachineSubject, MemberChange, Outcome};
 use seedbed_transport::http::rest::schema::{self, Schemas, boolean, natural, nullable, object, reference};
 use seedbed_transport::http::rest::{self, NO_REPLY, NODE_DOWN};
-use seedbed_transport::http::{ApiState, Body, Operation, Problem, Route};
+use seedbed_transport::http::{ApiState, Body, FromMember, Operation, Problem, Route, UNAUDITED};
 use serde::Deserialize;
 use serde_json::{Value, json};
+
+use crate::guard::{Margin, Removal};
 
 type Answered = Result<Response, Problem>;
 
@@ -49,7 +51,7 @@ pub const fn change_route<P: Replicated<Owner>, Owner: 'static>(path: &'static s
             "Adds or removes a member of the log, or lets another one lead, while the cluster runs.",
             &[
                 (200, "The change is made.", Body::Json("LogMembers")),
-                (409, "Another change is under way, or nobody could vote.", Body::Problem),
+                (409, "Another change is under way, or too few voters would work.", Body::Problem),
                 NODE_DOWN,
                 (504, "The change has begun and not ended in time: ask for the members.", Body::Problem),
             ],
@@ -66,7 +68,13 @@ pub fn schemas() -> Schemas {
         ("node", natural()),
         ("votes", boolean()),
         ("joining", schema::described(boolean(), "Whether it gets a vote once it has caught up.")),
-        ("stored", schema::described(nullable("integer"), "The last entry of the log that it has on disk.")),
+        (
+            "stored",
+            schema::described(
+                nullable("integer"),
+                "The last entry of the log that it has on disk, if it answers the leader.",
+            ),
+        ),
     ];
     let members = [
         ("leader", natural()),
@@ -75,11 +83,13 @@ pub fn schemas() -> Schemas {
         ("changing", boolean()),
         ("members", schema::list(reference("LogMember"))),
     ];
-    let change = ["add", "add_learner", "remove", "lead"].map(|name| (name, natural()));
+    let [add, add_learner, remove, lead] =
+        ["add", "add_learner", "remove", "lead"].map(|name| (name, natural()));
+    let force = schema::described(boolean(), "Takes a vote although the next failure would stop the log.");
     schema::named([
         ("LogMember", object(member, [])),
         ("LogMembers", object(members, [])),
-        ("LogMemberChange", object([], change)),
+        ("LogMemberChange", object([], [add, add_learner, remove, lead, ("force", force)])),
     ])
 }
 
@@ -174,14 +184,52 @@ async fn change<P: Replicated<Owner>, Owner: 'static>(
     State(api): State<ApiState<P>>,
     request: Request,
 ) -> Answered {
+    // A cloud has applied the guard to the whole change, of which this is one step.
+    let is_step_of_cloud =
+        request.extensions().get::<FromMember>().is_some() && request.headers().contains_key(UNAUDITED);
     let body = api.body(request, &["application/json"], api.body_max()).await?;
-    let change: Change = serde_json::from_slice(&body.bytes).map_err(|error| {
+    let (change, margin) = parse_change(&body.bytes).map_err(|error| {
         Problem::bad_request(format!(
             "the request body is invalid: {error}; expected one of {{\"add\": 3}}, {{\"add_learner\": 3}}, \
              {{\"remove\": 3}} and {{\"lead\": 3}}"
         ))
     })?;
+    if let Change::Remove(node) | Change::AddLearner(node) = change
+        && !is_step_of_cloud
+    {
+        check_removal(&api, NodeId(node), margin).await?;
+    }
     answer(&api, Some(change)).await
+}
+
+fn parse_change(body: &[u8]) -> serde_json::Result<(Change, Margin)> {
+    let mut fields: serde_json::Map<String, Value> = serde_json::from_slice(body)?;
+    let is_forced = fields.remove("force").map_or(Ok(false), serde_json::from_value)?;
+    Ok((serde_json::from_value(fields.into())?, if is_forced { Margin::Waived } else { Margin::Needed }))
+}
+
+/// Refuses to take the vote of a node if the log would suffer.
+async fn check_removal<P: Replicated<Owner>, Owner: 'static>(
+    api: &ApiState<P>,
+    node: NodeId,
+    margin: Margin,
+) -> Result<(), Problem> {
+    // Unlike a list, a change without effect waits for one that is under way, and fails if the protocol allows none.
+    let status = P::members(api.ask(P::ask(Some(Change::Remove(u32::MAX)))).await?)?;
+    let voters = &status.members.voters;
+    if !voters.contains(&node) {
+        return Ok(());
+    }
+    let works = |voter: &NodeId| status.matched.iter().any(|(member, _)| member == voter);
+    let removal = Removal {
+        node: &node.to_string(),
+        works: works(&node),
+        log: "the log",
+        voters: voters.len(),
+        working: voters.iter().filter(|voter| works(voter)).count(),
+        remedy: "add",
+    };
+    removal.check(margin)
 }
 
 /// The command for a log that makes this change.

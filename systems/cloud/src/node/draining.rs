@@ -2,12 +2,13 @@
 
 use seedbed_contract::NodeId;
 use seedbed_core_files::{Answer, CHUNK, Census, Command, Files, NAME, NodeState as Storage, Query, Reply};
+use seedbed_system_log::guard::Margin;
 use seedbed_transport::host::Handle;
 use seedbed_transport::http::{ApiState, Problem};
 use serde_json::json;
 
 use super::CloudNode;
-use super::members::{Margin, refused};
+use super::members::refused;
 use super::overview::{NodeState, Overview};
 use super::steps::{Step, Steps};
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use seedbed_contract::NodeId;
+use seedbed_system_log::guard::Margin;
 use seedbed_transport::http::Problem;
 use seedbed_transport::identity::Statement;
 use serde::{Deserialize, Serialize};
@@ -73,13 +74,6 @@ pub(crate) enum ChangeState {
     /// A step has failed for a reason that may pass, such as an election.
     Waiting,
     Done,
-}
-
-/// Whether an operator accepts a cloud that survives no further failure.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Margin {
-    Needed,
-    Waived,
 }
 
 /// Which of two nodes with the same name an operator means.

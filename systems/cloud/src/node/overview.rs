@@ -8,6 +8,7 @@ use seedbed_contract::NodeId;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_real::deploy::Address;
 use seedbed_system_files::{Usage, usage};
+use seedbed_system_log::guard::spare_voters;
 use seedbed_transport::http::clocks::Clocks;
 use seedbed_transport::http::verdict::{Verdict, of_links};
 use seedbed_transport::http::{Health, HostedNode};
@@ -122,11 +123,6 @@ impl OwnHealth {
 
 #[derive(Default)]
 pub(super) struct LastOverview(Mutex<Option<(Instant, Arc<Overview>)>>);
-
-/// How many more of this many voters may fail, if this many of them work. It is negative without a majority.
-pub(crate) const fn spare_voters(working: usize, voters: usize) -> isize {
-    working as isize - (voters / 2 + 1) as isize
-}
 
 impl ServiceState {
     pub(crate) fn spare_voters(&self) -> isize {

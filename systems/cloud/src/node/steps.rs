@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use axum::http::StatusCode;
 use futures_util::future::try_join_all;
 use seedbed_contract::NodeId;
+use seedbed_system_log::guard::Margin;
 use seedbed_transport::http::{AuditRecord, Problem};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::audit::{self, Line};
 use super::draining::Drain;
-use super::members::{Margin, refused};
+use super::members::refused;
 use super::overview::{NodeState, Overview, ServiceState};
 use super::routes::{CLOSE, SETTLE};
 use super::succession::{Move, Succession};
@@ -117,7 +118,7 @@ impl<'a> Steps<'a> {
             let body = json!({ "modules": true });
             try_join_all(others.map(|voter| self.cloud.post(*voter, SETTLE, &body))).await?;
         }
-        // A removed node may never learn of that, and would wait for a leader. As a learner, it continues serving its clients.
+        // As a learner, the node keeps its replica, so it can get its vote back at once.
         self.change_log(service, LogChange::AddLearner(node.node)).await?;
         Ok(Some(format!("{} no longer votes in {}", node.name, service.name)))
     }

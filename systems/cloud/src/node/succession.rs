@@ -89,7 +89,7 @@ mod tests {
     use seedbed_contract::NodeId;
 
     use super::*;
-    use crate::node::overview::spare_voters;
+    use seedbed_system_log::guard::spare_voters;
 
     const DEAD: NodeId = NodeId(0);
     const FIRST: NodeId = NodeId(10);

@@ -1,9 +1,10 @@
 //! Refuses changes of votes that would put a log at risk.
 
+use seedbed_system_log::guard::{Margin, Removal, spare_voters};
 use seedbed_transport::http::Problem;
 
-use super::members::{Margin, refused};
-use super::overview::{NodeState, Overview, ServiceState, spare_voters};
+use super::members::refused;
+use super::overview::{NodeState, Overview, ServiceState};
 use super::unavailable;
 
 const VOTERS_MAX: usize = 9;
@@ -51,25 +52,15 @@ pub(super) fn check_addition(
 /// Refuses to take the votes of a node if any service would suffer.
 pub(super) fn check_removal(overview: &Overview, node: &NodeState, margin: Margin) -> Result<(), Problem> {
     for service in overview.services.iter().filter(|service| service.voters.contains(&node.node)) {
-        let works = service.working.contains(&node.node);
-        let (working, voters) = (service.working.len() - usize::from(works), service.voters.len() - 1);
-        let left = format!(
-            "without {}, `{}` would have {working} of {voters} voters that work",
-            node.name, service.name
-        );
-        match spare_voters(working, voters) {
-            ..0 => {
-                return Err(refused(format!(
-                    "{left}, which is not a majority: start or promote another node first"
-                )));
-            }
-            0 if works && margin == Margin::Needed => {
-                return Err(refused(format!(
-                    "{left}, and the next failure would stop it: promote another node first, or add --force"
-                )));
-            }
-            _ => {}
-        }
+        let removal = Removal {
+            node: &node.name,
+            works: service.working.contains(&node.node),
+            log: &format!("`{}`", service.name),
+            voters: service.voters.len(),
+            working: service.working.len(),
+            remedy: "promote",
+        };
+        removal.check(margin)?;
     }
     Ok(())
 }

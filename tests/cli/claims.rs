@@ -255,3 +255,27 @@ check = [{ metric = "validated >= 1" }]
 fn a_worker_registers_again_if_the_hub_addresses_its_earlier_life() {
     Fixture::new("claims-late").write("late.toml", LATE_REGISTRATION).run("late.toml", "out", &[]);
 }
+
+/// Node 2 becomes the only voter.
+const SHRINKING: &str = r#"
+protocol = "kv"
+run = { duration = "6s", heal = "3s" }
+cluster.nodes = 3
+hunt.faults = ["lost-disk"]
+workload = { kind = "poisson", every = "50ms", command.keys = 8 }
+command = [{ at = "500ms", to = 2, what.Members.Remove = 0 }, { at = "800ms", to = 2, what.Members.Remove = 1 }]
+check = [{ check = "linearizable" }, { eventually = "has-leader" }]
+"#;
+
+#[test]
+fn a_hunt_does_not_blame_a_log_for_its_only_disk_but_a_scenario_may() {
+    let fixture = Fixture::new("claims-only-copy");
+    fixture.write("hunted.toml", SHRINKING);
+    let hunted = fixture.seedbed(["hunt", "hunted.toml", "--runs", "40", "--seed", "2", "--no-shrink"]);
+    assert_eq!(hunted.code, 0, "{hunted:?}");
+    let erasure =
+        "fault = [{ kind = 'crash', target = '2', disk = 'everything', at = '1500ms', lasts = '50ms' }]";
+    fixture.write("erased.toml", format!("{SHRINKING}{erasure}"));
+    let erased = fixture.seedbed(["hunt", "erased.toml", "--runs", "4", "--seed", SEED, "--no-shrink"]);
+    assert_eq!(erased.code, 1, "{erased:?}");
+}

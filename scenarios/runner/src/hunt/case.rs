@@ -535,6 +535,10 @@ impl Case {
         let is_undecided = undecided.is_some();
         let mut failures = Failure::all_of(&examined, &*self.ready);
         failures.retain(|failure| !(self.ignores_unnamed && failure.is_unnamed));
+        if self.has_erased_only_copy(&examined) {
+            // No protocol keeps its promises after that. It still must not panic or hang.
+            failures.retain(|failure| failure.owed().is_some());
+        }
         let reach = Reach::of(self, &examined, undecided);
         let cost = self.cost_of(&examined);
         let early_end = examined.details.early_end.map(|at| at.since(Time::ZERO));
@@ -550,6 +554,13 @@ impl Case {
             digest: outcome.digest,
             cost,
         }
+    }
+
+    /// Whether a disk that the hunt has erased was the only copy at that time. The hunt cannot know that when it draws the fault,
+    /// because other faults decide which changes of members succeed.
+    fn has_erased_only_copy(&self, examined: &Examined) -> bool {
+        let erases = |line: &Line| matches!(line, Line::Fault(..)) && line.kinds() == [FaultKind::LostDisk];
+        examined.outcome.findings.remarks.has_erased_only_copy && self.lines.iter().any(erases)
     }
 
     fn cost_of(&self, examined: &Examined) -> u64 {

@@ -59,6 +59,33 @@ fn a_wiped_voter_says_whom_it_waits_for_and_loses_nothing() {
 }
 
 #[test]
+fn two_empty_voters_wait_for_the_third_and_no_version_goes_back() {
+    let mut fixture = up("two-empty");
+    let version = put(&fixture, 0, "blue");
+    await_replica(&fixture, 0, "blue");
+    fixture.succeed(&["down", "--dir", "kv"]);
+    for node in [1, 2] {
+        fs::remove_dir_all(fixture.path(&format!("kv/n{node}/data"))).unwrap();
+        fixture.restart(node);
+    }
+    let reason = "waits for n0, which may hold a log";
+    for node in [1, 2] {
+        fixture.unready(node, "kv", reason);
+        assert!(fixture.status(node).unwrap()["unready"].as_str().unwrap().contains(reason));
+        within_showing("the reason in the log", || {
+            let log = fixture.read(&format!("kv/n{node}/log"));
+            if log.contains(reason) { Ok(()) } else { Err(log) }
+        });
+    }
+    // The refusal takes longer than a majority would need to found a log.
+    assert_eq!(Client::of(&fixture, 1, TOKEN).status("GET /api/v1/kv/colour"), 503);
+    fixture.restart(0);
+    fixture.ready(&[0, 1, 2]);
+    assert_eq!(get(&fixture, 1), "blue");
+    assert!(put(&fixture, 2, "red") > version, "fencing tokens are versions");
+}
+
+#[test]
 fn alone_goes_on_with_a_warning_and_the_holder_keeps_its_write() {
     let mut fixture = up("alone");
     lose_disk(&mut fixture);

@@ -196,7 +196,7 @@ impl Run {
             .take(self.nodes as usize / 2 + 1)
             .collect();
         let shown = self.cluster.store(majority[0]).get("notes", ID).ok();
-        let expected = Version(shown.as_ref().map_or([0; 32], |shown| shown.state.hash()));
+        let expected = Version(shown.as_ref().map_or([0; 32], |shown| shown.state.tag()));
         let command = self.with_majority(command(op, self.deletes, Some(expected)));
         // A member that lacks the collection confirms no document until a session has brought it.
         let has_collection = |node: &u32| {

@@ -185,6 +185,22 @@ fn a_later_clock_does_not_save_a_document_that_was_deleted() {
 }
 
 #[test]
+fn the_tag_changes_with_each_write_and_not_with_an_old_tombstone() {
+    for deletes in [Deletes::Win, Deletes::YieldToUpdates] {
+        let (mut keeper, _) = pair(&schema(deletes), r#"{"a":1}"#);
+        keeper.delete(10).unwrap();
+        let mut writer = Replica::new(5, &schema(deletes));
+        writer.put(11, r#"{"b":2}"#);
+        let written = writer.state.clone().unwrap();
+        keeper.take(&written);
+        let merged = keeper.state.clone().unwrap();
+        assert!(merged.hash() != written.hash() && merged.tag() == written.tag(), "{merged:?} {written:?}");
+        keeper.patch(12, r#"{"b":2}"#).unwrap();
+        assert_ne!(keeper.state.unwrap().tag(), written.tag());
+    }
+}
+
+#[test]
 fn a_put_is_not_lost_to_a_tombstone_that_its_writer_has_forgotten() {
     let (mut one, mut other) = pair(&schema(Deletes::Win), r#"{"a":1}"#);
     other.delete(10).unwrap();

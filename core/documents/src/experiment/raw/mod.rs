@@ -12,7 +12,7 @@ use seedbed_contract::raw::{Cell, RawTable, RawWriter, Rows};
 use seedbed_contract::{CommandId, Json, NodeId, Observation, RunEvent, Time, View};
 use serde_json::Value;
 
-use self::reads::{ANSWERS, READS, write_answer, write_reads};
+use self::reads::{ANSWERS, Hashes, READS, write_answer, write_reads};
 use crate::collection::ID_FIELD;
 use crate::reconcile::{Method, SessionOutcome};
 use crate::replica::{Command, Message, Notice, Replica, Reply, Version};
@@ -53,6 +53,7 @@ pub(crate) struct ReplicaTables {
     /// The event of each node that has not read its disk yet. It belongs to the same moment as the states from there.
     starting: OrderedMap<NodeId, &'static str>,
     left_down: OrderedSet<NodeId>,
+    hashes: Hashes,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -120,7 +121,7 @@ impl RawWriter<Replica> for ReplicaTables {
             Observation::Reply { node, id, reply } => {
                 let reply = reply.of_coordinator();
                 if let Some(open) = self.commands.remove(&(node, id)) {
-                    write_reads(now, node, id, &open, reply, rows);
+                    write_reads(now, node, id, &open, reply, &self.hashes, rows);
                     write_refusal(now, node, reply, rows);
                     self.write_acknowledged(node, &open, reply, view, rows);
                 }
@@ -164,7 +165,14 @@ impl RawWriter<Replica> for ReplicaTables {
                 self.write_changes(now, node, replica, rows);
             }
             RunEvent::RequestEnded { request, command, reply: Some(reply) } => {
-                write_answer(now, request, command.without_copies(), reply.of_coordinator(), rows);
+                write_answer(
+                    now,
+                    request,
+                    command.without_copies(),
+                    reply.of_coordinator(),
+                    &self.hashes,
+                    rows,
+                );
             }
             RunEvent::Paused { node } => now.event(Some(node), "paused", rows),
             RunEvent::Resumed { node } => now.event(Some(node), "resumed", rows),
@@ -210,6 +218,7 @@ impl ReplicaTables {
                 continue;
             }
             write_state(now, node, &key, Some(&state), rows);
+            self.hashes.note(&state);
             for open in self.commands.values_mut().filter(|open| may_write(&open.command, &key)) {
                 open.states.entry((node, id)).or_default().push((now, state.clone()));
             }

@@ -1,16 +1,31 @@
 //! The raw tables of what clients get: documents as they leave a replica, and results as they reach a client.
 
+use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::raw::{Cell, RawTable, Rows};
 use seedbed_contract::{CommandId, NodeId, Request, RequestOutcome};
 
 use super::{Moment, OpenCommand, stamp_text, table, write_row};
-use crate::replica::{Command, DocumentView, Reply};
-use crate::{DocumentId, Name, Refusal, Stamp};
+use crate::replica::{Command, DocumentView, Reply, Version};
+use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
 
 pub(super) const READS: RawTable =
     table!("reads": "collection" "document" "write" "version" "command" "began_ns");
 pub(super) const ANSWERS: RawTable =
     table!("answers": "request" "collection" "document" "kind" "write" "version");
+
+/// The hash of the latest state with each tag. The tables name states by their hashes, which also differ in what they have seen.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Hashes(OrderedMap<Version, Version>);
+
+impl Hashes {
+    pub(super) fn note(&mut self, state: &DocumentState) {
+        self.0.insert(Version(state.tag()), Version(state.hash()));
+    }
+
+    fn of(&self, found: &DocumentView) -> String {
+        self.0.get(&found.version).unwrap_or(&found.version).to_string()
+    }
+}
 
 /// Writes what a reply shows.
 pub(super) fn write_reads(
@@ -19,12 +34,13 @@ pub(super) fn write_reads(
     number: CommandId,
     open: &OpenCommand,
     reply: &Reply,
+    hashes: &Hashes,
     rows: &mut dyn Rows,
 ) {
     let mut write = |collection: &Name, id: DocumentId, found: Option<&DocumentView>| {
         let is_single = matches!(open.command, Command::GetDocument { .. });
         let stamp = found.map(|found| stamp_text(found.stamp));
-        let version = found.map(|found| found.version.to_string());
+        let version = found.map(|found| hashes.of(found));
         let id = id.to_string();
         let cells = [
             collection.as_str().into(),
@@ -57,6 +73,7 @@ pub(super) fn write_answer(
     request: &Request,
     command: &Command,
     reply: &Reply,
+    hashes: &Hashes,
     rows: &mut dyn Rows,
 ) {
     if request.outcome != RequestOutcome::Succeeded {
@@ -77,7 +94,7 @@ pub(super) fn write_answer(
         };
     match (command, reply) {
         (Command::GetDocument { collection, id }, Reply::Document(found)) => {
-            write(collection, id, "read", Some(found.stamp), Some(found.version.to_string()));
+            write(collection, id, "read", Some(found.stamp), Some(hashes.of(found)));
         }
         (Command::GetDocument { collection, id }, Reply::Refused(Refusal::NoSuchDocument)) => {
             write(collection, id, "read", None, None);

@@ -94,3 +94,32 @@ def test_no_repeated_deletion_is_answered_with_one_copy():
         first.kill()
         for path in f"{NOTES}/documents/a", f"{NOTES}/documents/b", "collections/other":
             assert second.ask("GET", path).status == 404, path
+
+
+def test_a_replica_with_a_full_disk_serves_what_its_disk_has_and_counts_for_quorum_reads() -> None:
+    a, b = f"{NOTES}/documents/a", f"{NOTES}/documents/b"
+    with cluster("documents", settings=["faults=true"]) as store:
+        writer, other, full = store.nodes
+        for path, body in (NOTES, {}), (a, {"n": 1}):
+            assert writer.ask("PUT", f"{path}?copies=3", body).status == 201
+        assert full.ask("POST", "faults", {"disk_full": True}).status == 200
+        assert full.ask("PUT", f"{NOTES}/documents/refused", {}).status == 507
+        assert writer.ask("PUT", f"{a}?copies=2", {"n": 2}).status == 200
+        assert writer.ask("PUT", f"{b}?copies=2", {}).status == 201
+
+        # The replica tries to write once a second. No read fails with such an attempt.
+        for _ in range(150):
+            assert [found["document"]["n"] for found in full.ask("GET", f"{NOTES}/documents").json()["documents"]] == [1]
+            assert full.ask("GET", f"{a}?copies=2").json()["n"] == 2
+            assert writer.ask("GET", f"{NOTES}/documents/refused?copies=3").status == 404
+            time.sleep(0.01)
+        # Its own stale state would say 412.
+        assert full.ask("PUT", b, {}, headers={"If-Match": "*"}).status == 507
+        assert full.ask("PATCH", a, {"n": 3}).status == 507
+
+        other.kill()
+        assert writer.ask("GET", f"{a}?copies=2").json()["n"] == 2
+        assert writer.ask("PUT", a, {}, headers={"If-None-Match": "*"}).status == 412
+        assert writer.ask("PATCH", a, {"n": 4}).status == 202
+        assert full.ask("POST", "faults", {"disk_full": False}).status == 200
+        wait_for("the patch", lambda: full.ask("GET", a).json()["n"] == 4)

@@ -181,10 +181,10 @@ def a_narrow_link_is_not_stalled(_: pathlib.Path) -> None:
         assert not has_reported_trouble(deployment)
 
 
-def stall_by_full_disk(deployment: Deployment, writer: Node, full: Node, path: str, cause: str) -> None:
+def stall_by_full_disk(deployment: Deployment, writer: Node, full: Node, path: str, statuses: tuple[int, ...], cause: str) -> None:
     """A node with a full disk stays connected, and takes nothing."""
     assert full.ask("POST", "faults", {"disk_full": True}).status == 200
-    assert writer.ask("PUT", path, {}).status in STORED
+    assert writer.ask("PUT", path, {}).status in statuses
     red_status(deployment, writer, f"to {full.folder.name} has stalled: {cause}")
     assert writer.is_ready()
     assert full.ask("POST", "faults", {"disk_full": False}).status == 200
@@ -196,7 +196,7 @@ def a_follower_that_takes_no_entries_is_named(_: pathlib.Path) -> None:
     with cluster("kv", settings=["faults=true"]) as deployment:
         leader = leader_of(deployment)
         follower = next(node for node in deployment.nodes if node is not leader)
-        stall_by_full_disk(deployment, leader, follower, "kv/a", "the follower takes no entries")
+        stall_by_full_disk(deployment, leader, follower, "kv/a", STORED, "the follower takes no entries")
 
 
 @scenario
@@ -204,7 +204,8 @@ def a_replica_that_takes_no_documents_is_named(_: pathlib.Path) -> None:
     with cluster("documents", nodes=2, settings=["faults=true", "params.patience=300ms"]) as deployment:
         create_notes(deployment)
         writer, full = deployment.nodes
-        stall_by_full_disk(deployment, writer, full, "collections/notes/documents/a", "each sync of documents")
+        # Of two replicas, one is no majority.
+        stall_by_full_disk(deployment, writer, full, "collections/notes/documents/a", (202,), "each sync of documents")
 
 
 def count_bytes(ends: list[End]) -> collections.Counter[End]:

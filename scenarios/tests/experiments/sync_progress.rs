@@ -1,4 +1,4 @@
-//! Anti-entropy makes progress while documents keep changing, and on links that keep breaking.
+//! Anti-entropy makes progress while documents keep changing, and on links that keep breaking. Reads go on without it.
 
 use crate::probes::findings;
 
@@ -41,5 +41,48 @@ fn sync_makes_progress_in_contacts_that_cannot_carry_a_full_batch() {
         // That is three times the documents.
         let bytes = findings.numbers["traffic_bytes"];
         assert!(bytes < 9e6, "{bandwidth}, {up} s: {bytes} bytes");
+    }
+}
+
+#[test]
+fn each_method_makes_progress_in_contacts_that_are_shorter_than_its_reconciliation() {
+    // The last contacts carry two documents.
+    for (bandwidth, up, down, differ) in
+        [("50kbit/s", 3_000, 3_000, "1000"), ("20kbit/s", 1_300, 4_000, "100")]
+    {
+        let fault = format!(
+            "[{{ kind = 'cut', from = '0', to = '1', every = '{}ms', lasts = '{down}ms' }}]",
+            up + down
+        );
+        for method in ["digest", "merkle", "riblt", "delta", "auto"] {
+            let link = [("network.bandwidth", bandwidth), ("fault", &fault)];
+            let data = [("params.method", method), ("params.differ", differ), ("params.preload", "1000")];
+            let findings = findings(FLAPPING, &[&link[..], &data].concat());
+            assert_eq!(findings.numbers["converged"], 1.0, "{method}, {bandwidth}");
+        }
+    }
+}
+
+/// One replica has a full disk, and clients read there.
+const FULL: &str = r#"
+protocol = "documents"
+run = { duration = "20s", heal = "5s" }
+cluster.nodes = 3
+disk.sync = "5ms"
+fault = [{ kind = "disk-full", target = "2", at = "5s", lasts = "10s" }]
+workload = [
+    { kind = "poisson", every = "50ms", to = "0", command = { field = "register", documents = 5, puts = 0.0, updates = 1.0, write_copies = 2 } },
+    { kind = "poisson", every = "50ms", to = "2", command = { field = "register", documents = 5, puts = 0.0, updates = 0.0 } },
+]
+"#;
+
+#[test]
+fn a_replica_with_a_full_disk_serves_reads() {
+    for copies in ["1", "2", "3"] {
+        let findings = findings(FULL, &[("workload.1.command.read_copies", copies)]);
+        let number = |metric: &str| findings.numbers.get(metric).copied().unwrap_or_default();
+        assert!(findings.violations.is_empty(), "{:?}", findings.violations);
+        assert_eq!((number("refused"), number("converged")), (0.0, 1.0), "{copies} copies");
+        assert_eq!(number("stale_reads") > 0.0, copies == "1", "{copies} copies");
     }
 }

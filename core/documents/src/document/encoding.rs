@@ -153,6 +153,19 @@ fn take_vector(bytes: &[u8]) -> Option<(VersionVector, &[u8])> {
     }
 }
 
+/// The part of an encoding that has the registers, with their stamps.
+pub(super) fn registers_of(bytes: &[u8]) -> Option<&[u8]> {
+    let (_, rest): (Epoch, _) = postcard::take_from_bytes(bytes).ok()?;
+    let (_, from_stamps) = take_vector(take_vector(rest)?.1)?;
+    let rest = skip_list::<(&str, u32, Slot<'_>)>(skip_list::<(Writer, u64)>(from_stamps)?)?;
+    Some(&from_stamps[..from_stamps.len() - rest.len()])
+}
+
+fn skip_list<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<&'a [u8]> {
+    let (count, rest): (usize, _) = postcard::take_from_bytes(bytes).ok()?;
+    (0..count).try_fold(rest, |rest, _| Some(postcard::take_from_bytes::<T>(rest).ok()?.1))
+}
+
 /// The encoding of a state that one put has made, with another stamp for that put. Only the list of stamps names it.
 pub(super) fn restamp(bytes: &[u8], stamp: Stamp) -> Option<Vec<u8>> {
     // Two empty vectors follow the epoch, and then the length of the list.

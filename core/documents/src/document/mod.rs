@@ -312,6 +312,21 @@ impl DocumentState {
         *blake3::hash(&self.0).as_bytes()
     }
 
+    /// The version that clients see: a hash of the registers and of the latest write. Unlike [`hash`](Self::hash), it stays the same if
+    /// the state merges writes that it has replaced, such as the tombstone of an earlier life, which some replicas keep longer than others.
+    #[must_use]
+    pub fn tag(&self) -> [u8; 32] {
+        let mut hasher = blake3::Hasher::new();
+        hasher.update(&self.version().time.to_le_bytes());
+        hasher.update(encoding::registers_of(&self.0).unwrap_or_default());
+        *hasher.finalize().as_bytes()
+    }
+
+    /// Whether a client has got this version from this state. During an upgrade, some replicas still tell the hash.
+    pub(crate) fn has_version(&self, version: &[u8; 32]) -> bool {
+        self.tag() == *version || self.hash() == *version
+    }
+
     /// The encoded state.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {

@@ -54,7 +54,7 @@ pub(super) fn short(hash: &[u8; 32]) -> u64 {
 }
 
 /// A position in the order of a set: a prefix of the id, the time or the hash, then the id.
-#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 pub struct Key {
     /// The part that is compared first.
     pub prefix: u64,

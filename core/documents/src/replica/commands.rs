@@ -6,7 +6,7 @@ use seedbed_contract::{CommandId, Context, Json};
 use super::messages::{Command, DocumentView, Reply, Version};
 use super::{Flaw, Replica};
 use crate::reconcile::Method;
-use crate::store::{self, Change, Record, WriteResult};
+use crate::store::{self, Change, Record, Store, WriteResult};
 use crate::{DocumentId, DocumentState, Name, Pointer, Refusal, Stamp};
 
 /// From this version of the protocol on, members read atomic fields.
@@ -26,7 +26,7 @@ impl Replica {
         match self.execute(command, cx) {
             Ok(reply) if answers_early => cx.reply_now(id, reply),
             // The reply to a read also waits until everything that it has read is on disk.
-            Ok(reply) => cx.reply(id, reply),
+            Ok(reply) => self.reply_when_durable(id, reply, cx),
             // A client takes "there is nothing to delete" for success, so an earlier deletion must be on disk.
             Err(refusal) if is_deletion => cx.reply(id, Reply::Refused(refusal)),
             Err(refusal) => cx.reply_now(id, Reply::Refused(refusal)),
@@ -93,38 +93,7 @@ impl Replica {
                 let deleted = self.store.delete_matching(collection.as_str(), &document, wall)?;
                 Ok(self.deleted(deleted, cx))
             }
-            read => self.read(read),
-        }
-    }
-
-    pub(super) fn read(&self, command: Command) -> Result<Reply, Refusal> {
-        match command {
-            Command::GetDocument { collection, id } => {
-                let found = self.store.get(collection.as_str(), id)?;
-                Ok(Reply::Document(self.found(&collection, &found)))
-            }
-            Command::ReadCollection { collection, query } => {
-                let page = self.store.find(collection.as_str(), &query)?;
-                let documents = page.documents.iter().map(|found| self.found(&collection, found)).collect();
-                Ok(Reply::Documents { documents, next: page.next, changes: page.changes })
-            }
-            Command::ReadChanges { collection, after, limit } => {
-                let feed = self.store.changes(collection.as_str(), after.as_deref(), limit)?;
-                let told = |change: &store::FeedItem| DocumentView {
-                    id: change.id,
-                    name: change.name.clone(),
-                    version: Version(change.hash),
-                    stamp: change.stamp,
-                    document: change.state.as_ref().and_then(|state| state.body(change.id)),
-                    siblings: self.siblings(&collection, change.state.as_ref()),
-                };
-                Ok(Reply::Changes { documents: feed.changes.iter().map(told).collect(), next: feed.next })
-            }
-            Command::ReadSchema { collection } => {
-                let schema = self.store.collections().find(|(name, _)| **name == collection);
-                schema.map(|(_, schema)| Reply::Schema(schema.clone())).ok_or(Refusal::NoSuchCollection)
-            }
-            _ => Ok(Reply::Collections(self.store.collections().map(|(name, _)| name.clone()).collect())),
+            other => read(self.readable_store()?, other),
         }
     }
 
@@ -156,7 +125,9 @@ impl Replica {
 
     fn written(&mut self, written: WriteResult, cx: &mut Context<'_, Self>) -> Reply {
         let version = match &written.record {
-            Record::Changed { change: Change::Document { state, .. }, .. } => Version(state.hash()),
+            Record::Changed { change: Change::Document { state, .. }, .. } => {
+                Version(self.store.version_of(state))
+            }
             _ => Version([0; 32]),
         };
         self.commit(written.record, cx);
@@ -206,23 +177,59 @@ impl Replica {
             (None, change) => self.push(vec![change], None, cx),
         }
     }
+}
 
-    /// An existing document, as clients see it.
-    fn found(&self, collection: &Name, found: &store::StoredDocument) -> DocumentView {
-        let state = &found.state;
-        DocumentView {
-            id: found.id,
-            name: state.name(found.id),
-            version: Version(state.hash()),
-            stamp: state.version(),
-            document: Some(found.body()),
-            siblings: self.siblings(collection, Some(state)),
+/// Answers a command that only reads.
+pub(super) fn read(store: &Store, command: Command) -> Result<Reply, Refusal> {
+    match command {
+        Command::GetDocument { collection, id } => {
+            let found = store.get(collection.as_str(), id)?;
+            Ok(Reply::Document(view(store, &collection, &found)))
         }
+        Command::ReadCollection { collection, query } => {
+            let page = store.find(collection.as_str(), &query)?;
+            let documents = page.documents.iter().map(|found| view(store, &collection, found)).collect();
+            Ok(Reply::Documents { documents, next: page.next, changes: page.changes })
+        }
+        Command::ReadChanges { collection, after, limit } => {
+            let feed = store.changes(collection.as_str(), after.as_deref(), limit)?;
+            let told = |change: &store::FeedItem| DocumentView {
+                id: change.id,
+                name: change.name.clone(),
+                version: Version(change.state.as_ref().map_or(change.hash, |state| store.version_of(state))),
+                stamp: change.stamp,
+                document: change.state.as_ref().and_then(|state| state.body(change.id)),
+                siblings: siblings(store, &collection, change.state.as_ref()),
+            };
+            Ok(Reply::Changes { documents: feed.changes.iter().map(told).collect(), next: feed.next })
+        }
+        Command::ReadSchema { collection } => {
+            let schema = store.collections().find(|(name, _)| **name == collection);
+            schema.map(|(_, schema)| Reply::Schema(schema.clone())).ok_or(Refusal::NoSuchCollection)
+        }
+        _ => Ok(Reply::Collections(store.collections().map(|(name, _)| name.clone()).collect())),
     }
+}
 
-    /// The fields with several concurrent values. Searched only if the schema allows any.
-    fn siblings(&self, collection: &Name, state: Option<&DocumentState>) -> OrderedMap<Pointer, Vec<Json>> {
-        let state = state.filter(|_| self.store.keeps_siblings(collection.as_str()));
-        state.map(DocumentState::siblings).unwrap_or_default().into_iter().collect()
+/// An existing document, as clients see it.
+fn view(store: &Store, collection: &Name, found: &store::StoredDocument) -> DocumentView {
+    let state = &found.state;
+    DocumentView {
+        id: found.id,
+        name: state.name(found.id),
+        version: Version(store.version_of(state)),
+        stamp: state.version(),
+        document: Some(found.body()),
+        siblings: siblings(store, collection, Some(state)),
     }
+}
+
+/// The fields with several concurrent values. Searched only if the schema allows any.
+fn siblings(
+    store: &Store,
+    collection: &Name,
+    state: Option<&DocumentState>,
+) -> OrderedMap<Pointer, Vec<Json>> {
+    let state = state.filter(|_| store.keeps_siblings(collection.as_str()));
+    state.map(DocumentState::siblings).unwrap_or_default().into_iter().collect()
 }

@@ -16,7 +16,7 @@ use seedbed_contract::NodeId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{MatchingRequest, Message, QuorumRequest, Record, SessionId, WriteId};
+use super::{MatchingRequest, Message, QuorumRequest, Record, SessionId, SweepAnswer, SweepRequest, WriteId};
 use crate::store::{self, Change};
 use crate::{DocumentId, DocumentState, Name, Stamp, VersionVector, Writer};
 
@@ -85,6 +85,14 @@ enum EncodedMessage {
     MatchingRead {
         read: SessionId,
         request: MatchingRequest,
+    },
+    Sweep {
+        id: SessionId,
+        request: Box<SweepRequest>,
+    },
+    Swept {
+        id: SessionId,
+        answer: Box<SweepAnswer>,
     },
     // These travel in carriers. They stay last, because they must not take an index.
     #[serde(skip)]

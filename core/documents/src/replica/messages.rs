@@ -8,6 +8,7 @@ use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Blob, CommandId, Json, Lane, NodeId, Wire};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::anti_entropy::sweep::{SweepAnswer, SweepRequest};
 use crate::reconcile::{Counters, SessionOutcome};
 use crate::store::{self, Change, Query};
 use crate::{DocumentId, DocumentState, Name, Pointer, Refusal, Schema, Stamp, VersionVector, Writer};
@@ -158,6 +159,20 @@ pub enum Message {
         /// The content, and the coordinator's documents that have it.
         request: MatchingRequest,
     },
+    /// Compares a part of a collection and transfers a few documents, on a link that breaks before a session ends.
+    Sweep {
+        /// The step of the sweep.
+        id: SessionId,
+        /// What the sender gives, wants and compares.
+        request: Box<SweepRequest>,
+    },
+    /// Answers a `Sweep`. The receiver has merged its documents, and synced them to disk.
+    Swept {
+        /// The step of the sweep.
+        id: SessionId,
+        /// The wanted documents, and the results of the comparisons.
+        answer: Box<SweepAnswer>,
+    },
 }
 
 /// Identifies a `Keep`. Its confirmation repeats it.
@@ -253,6 +268,8 @@ impl Wire for Message {
                 };
                 OVERHEAD + changes.iter().map(size).sum::<u64>()
             }
+            Self::Sweep { request, .. } => OVERHEAD + request.size(),
+            Self::Swept { answer, .. } => OVERHEAD + answer.size(),
             Self::LinkProbe { .. } | Self::Announcement => OVERHEAD,
             _ => postcard::serialized_size(self).map_or(0, |size| size as u64),
         }
@@ -277,6 +294,8 @@ impl Wire for Message {
             "ReviewAnswer",
             "FormerWrites",
             "MatchingRead",
+            "Sweep",
+            "Swept",
         ]
     }
 
@@ -300,6 +319,8 @@ impl Wire for Message {
             Self::ReviewAnswer { .. } => "ReviewAnswer",
             Self::FormerWrites { .. } => "FormerWrites",
             Self::MatchingRead { .. } => "MatchingRead",
+            Self::Sweep { .. } => "Sweep",
+            Self::Swept { .. } => "Swept",
         })
     }
 }
@@ -322,6 +343,12 @@ pub enum Timer {
     Held,
     /// Too few members have confirmed a write.
     Copies(CommandId),
+    /// The sweep with this member is due to send a request, or has received no answer.
+    Sweep(NodeId),
+    /// All that the disk took before it was full is synced.
+    Synced,
+    /// The disk has room again, and everything is written anew.
+    Saved,
 }
 
 /// A command of a client to a replica.

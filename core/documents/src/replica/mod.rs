@@ -30,17 +30,16 @@
 //!
 //! # A full disk
 //!
-//! A replica whose disk is full answers nothing, because it may hold writes in memory that are not on disk.
-//! It writes everything anew when there is room.
+//! A replica whose disk is full only answers reads, with what its disk has: see `full_disk.rs`.
 
 pub(crate) mod anti_entropy;
 mod clocks;
 mod collections;
 mod commands;
 mod encoding;
-mod failures;
 mod flow;
 mod footprint;
+mod full_disk;
 mod greeting;
 mod merging;
 mod messages;
@@ -66,14 +65,17 @@ use serde::Serialize;
 
 use self::anti_entropy::batch_limits::BatchLimits;
 use self::anti_entropy::exchange::Exchange;
+use self::anti_entropy::failures::Failures;
 use self::anti_entropy::handover::Batch;
 use self::anti_entropy::partners::Chooser;
 use self::anti_entropy::pushing::FreshWrite;
 use self::anti_entropy::review::Reviews;
 use self::anti_entropy::sessions::OpenRequest;
+use self::anti_entropy::sweep::Sweeps;
 use self::clocks::StampLead;
 use self::collections::Conflicts;
 use self::flow::channel::{Channel, MarkNumber};
+use self::full_disk::Disk;
 use self::greeting::Greeting;
 use self::quorum::copies::{Part, PendingWrite};
 use self::quorum::quorum_reads::PendingRead;
@@ -90,6 +92,7 @@ pub use crate::experiment::probe::ReplicaProbe;
 pub use crate::experiment::workload::copies::WriteCopies;
 pub use crate::experiment::workload::field::Field;
 pub use anti_entropy::coverage::Coverage;
+pub use anti_entropy::sweep::{SweepAnswer, SweepRequest};
 pub use merging::MergedReplicas;
 pub use messages::{
     Command, DocumentView, FormerWrites, MatchingRequest, Message, Notice, QuorumRequest, Record, Reply,
@@ -97,8 +100,6 @@ pub use messages::{
 };
 pub use parameters::{Ask, Config, Flaw, Load, Parameters, Peers, Tombstones};
 
-/// The time after which a replica with a full disk tries to write again.
-const FULL_PAUSE: Duration = Duration::from_secs(1);
 /// After this many rounds, one round does not rely on claims of others.
 const PROVED_EVERY: u64 = 8;
 /// The minimum number of records for which a checkpoint is worthwhile.
@@ -108,9 +109,9 @@ const REVIEWS_SINCE: u16 = 5;
 /// The first version with the present merge, which waits until all members have it. A replica that runs it also ends borrowed
 /// horizons at once, and repairs writes of majorities as far as the members tell it what it has missed.
 const MENDED_SINCE: u16 = 6;
-/// The first version in which writes wait for a majority by default, members answer a `MatchingRead`, and counters have offsets.
-/// A replica that runs it also
-/// shrinks its batches after a loss, and syncs the documents that are hidden, or that change during a session.
+/// The first version in which writes wait for a majority by default, members answer a `MatchingRead` and a `Sweep`, and counters have
+/// offsets. A replica that runs it also shrinks its batches after a loss, syncs the documents that are hidden or that change during a
+/// session, and answers reads while its disk is full.
 const MAJORITIES_SINCE: u16 = 7;
 /// For this long after a restore, a replica expects members that its backup does not know.
 const UNKNOWN_MEMBERS_FOR: Duration = Duration::from_secs(30 * 86_400);
@@ -135,9 +136,11 @@ pub struct Replica {
     is_mended: bool,
     /// The same for [`MAJORITIES_SINCE`].
     #[serde(skip)]
-    adapts_sessions: bool,
+    is_current: bool,
     #[serde(skip)]
     batch_limits: BatchLimits,
+    #[serde(skip)]
+    sweeps: Sweeps,
     #[serde(skip)]
     reviews: Reviews,
     #[serde(skip)]
@@ -210,7 +213,7 @@ pub struct Replica {
     /// The number of messages and batches of members that this replica has refused.
     pub(crate) refused: u64,
     #[serde(skip)]
-    failures: failures::Failures,
+    failures: Failures,
     /// The writes whose clients wait until several replicas have them.
     pending: OrderedMap<CommandId, PendingWrite>,
     /// The parts of pending writes that have too few copies.
@@ -235,9 +238,10 @@ pub struct Replica {
     logged: u64,
     /// The size of the documents in the records since the last checkpoint, in bytes.
     logged_bytes: u64,
-    /// Whether the disk has refused a record. The replica then sends and answers nothing until it has written
-    /// everything again.
-    is_full: bool,
+    /// Whether the disk has refused a record. The replica then only answers reads until it has written everything again.
+    pub(crate) is_full: bool,
+    #[serde(skip)]
+    disk: Disk,
 }
 
 /// The version vector of confirmed writes. It lists many lives, because a document is recognised by the life that wrote it. It is
@@ -311,8 +315,9 @@ impl Protocol for Replica {
             are_members_told: false,
             is_upgraded: false,
             is_mended: false,
-            adapts_sessions: false,
+            is_current: false,
             batch_limits: BatchLimits::default(),
+            sweeps: Sweeps::default(),
             reviews: Reviews::default(),
             conflicts: Conflicts::default(),
             restored: None,
@@ -345,7 +350,7 @@ impl Protocol for Replica {
             first_sync: FirstSync::default(),
             synced: OrderedMap::new(),
             refused: 0,
-            failures: failures::Failures::default(),
+            failures: Failures::default(),
             pending: OrderedMap::new(),
             parts: OrderedMap::new(),
             reads: OrderedMap::new(),
@@ -356,6 +361,7 @@ impl Protocol for Replica {
             logged: 0,
             logged_bytes: 0,
             is_full: false,
+            disk: Disk::default(),
         }
     }
 
@@ -372,23 +378,22 @@ impl Protocol for Replica {
     fn step(&mut self, input: InputOf<Self>, cx: &mut Context<'_, Self>) {
         self.is_upgraded = cx.program_version >= REVIEWS_SINCE;
         self.is_mended = cx.program_version >= MENDED_SINCE;
-        self.adapts_sessions = cx.program_version >= MAJORITIES_SINCE;
+        self.is_current = cx.program_version >= MAJORITIES_SINCE;
         self.store.has_earlier_rules = cx.version < MENDED_SINCE;
         self.store.has_earlier_counters = cx.version < MAJORITIES_SINCE;
+        if !self.is_full && !matches!(input, Input::Full { .. }) {
+            self.disk.on_step(&mut self.store, cx.now);
+        }
         match input {
             Input::Start { log } => self.start(log, cx),
             Input::Timer { timer: Timer::Save } => self.save(cx),
-            Input::Full { .. } => {
-                self.is_full = true;
-                self.exchanges.clear();
-                self.waiting.clear();
-                self.fresh.clear();
-                self.give_up_pending(cx);
-                self.give_up_reads(cx);
-                cx.set(Timer::Save, FULL_PAUSE);
-            }
+            Input::Timer { timer: Timer::Synced } => self.on_synced(),
+            Input::Timer { timer: Timer::Saved } => self.on_saved(cx),
+            Input::Full { record } => self.on_full(&record, cx),
             Input::Members(members) => self.on_members(&members, cx),
-            Input::Command { id, .. } if self.is_full => cx.reply_now(id, Reply::Refused(Refusal::NoRoom)),
+            Input::Command { id, command } if !self.can_serve(&command) => {
+                cx.reply_now(id, Reply::Refused(Refusal::NoRoom))
+            }
             Input::Command { id, command } => {
                 if let Some(command) = self.hold(id, command) {
                     self.command(id, command, cx);
@@ -404,8 +409,12 @@ impl Protocol for Replica {
             Input::Timer { timer: Timer::Answer(session) } => self.ask_again(session, cx),
             Input::Timer { timer: Timer::Tell } => self.push_fresh(cx),
             Input::Timer { timer: Timer::Copies(write) } => self.check_write(write, cx),
+            Input::Timer { timer: Timer::Sweep(member) } => self.on_sweep_timer(member, cx),
             Input::Link { peer, up } if !self.is_full => self.on_link(peer, up, cx),
-            Input::Message { from, message, .. } if !self.is_full => self.receive(from, message, cx),
+            Input::Message { from, message, .. } if self.is_full => {
+                self.receive_while_full(from, message, cx)
+            }
+            Input::Message { from, message, .. } => self.receive(from, message, cx),
             _ => {}
         }
     }
@@ -459,6 +468,7 @@ impl Replica {
         }
         self.find_neighbours(cx);
         self.replay(log);
+        self.disk.on_started(&mut self.store);
         let is_empty = self.store.collections().next().is_none();
         self.begin_first_sync(is_empty, cx.now);
         // If the driver names members, `on_members` takes this back.
@@ -587,7 +597,7 @@ impl Replica {
         }
         self.note_received(from, matches!(message, Message::Announcement), cx.now);
         if self.reviews.block(from, &message) || !self.screen(from, &message, cx) {
-            if let Message::Open { session, .. } = message {
+            if let Message::Open { session, .. } | Message::Sweep { id: session, .. } = message {
                 self.decline(from, session, cx);
             }
             return;
@@ -614,6 +624,7 @@ impl Replica {
             Message::Closed { session, catalogue } => {
                 self.on_fetch_refused(from, session);
                 self.on_review_declined(from, session, cx);
+                self.on_sweep_declined(from, session, cx);
                 self.on_closed(from, session, catalogue, cx);
             }
             Message::Clock { wall_ms, asks, catalogue } => {
@@ -631,9 +642,15 @@ impl Replica {
             }
             Message::QuorumAnswer { read, changes } => self.on_unseen_writes(from, read.number, changes, cx),
             Message::LinkProbe { mark } => {
-                cx.send(from, Message::Kept { write: WriteId { mark, asks_for_unseen: false } });
+                self.send_when_durable(
+                    from,
+                    Message::Kept { write: WriteId { mark, asks_for_unseen: false } },
+                    cx,
+                );
             }
             Message::Announcement => {}
+            Message::Sweep { id, request } => self.on_sweep(from, id, *request, cx),
+            Message::Swept { id, answer } => self.on_swept(from, id, *answer, cx),
             Message::Review { id, request, .. } => self.on_review(from, id, request, cx),
             Message::ReviewAnswer { id, page } => self.on_review_answer(from, id, page, cx),
             Message::FormerWrites { session, collection, writes, .. } => {
@@ -696,6 +713,7 @@ impl Replica {
     }
 
     fn write(&mut self, record: Record, cx: &mut Context<'_, Self>) {
+        self.disk.on_written(&record);
         cx.persist(record);
         self.logged += 1;
     }
@@ -727,17 +745,14 @@ impl Replica {
         records.push(Record::Version(self.db_version));
         records.extend(self.indexes.iter().map(|(name, index)| index.knowledge(name.clone())));
         (self.logged, self.logged_bytes) = (records.len() as u64, self.store.memory());
+        // A full disk names only the first record of a checkpoint.
+        self.disk.on_written(&records[0]);
+        self.disk.on_rewritten(&self.store);
         if self.config.parameters.flaw == Flaw::CompactsInPlace {
             cx.checkpoint(Vec::new());
             return records.into_iter().for_each(|record| cx.persist(record));
         }
         cx.checkpoint(records);
-    }
-
-    fn save(&mut self, cx: &mut Context<'_, Self>) {
-        self.is_full = false;
-        self.checkpoint(cx);
-        self.end_greeting(cx);
     }
 
     /// Updates the index after a change of the store. The fingerprint of all collections is updated
@@ -750,7 +765,7 @@ impl Replica {
                 let seen = state.seen();
                 let origins: Vec<Stamp> = seen.writes().collect();
                 let replaced = set.insert(&Entry { id: *id, version: seen.latest(), hash }, &origins);
-                if let Some(replaced) = replaced.filter(|_| self.adapts_sessions) {
+                if let Some(replaced) = replaced.filter(|_| self.is_current) {
                     let exchanges = self.exchanges.values_mut().filter(|it| it.collection == *collection);
                     exchanges.for_each(|exchange| exchange.note_replaced(&replaced));
                 }
@@ -844,4 +859,12 @@ impl Replica {
             index.claim(upto);
         }
     }
+}
+
+/// A fingerprint of the states of all collections.
+fn fingerprint(store: &Store) -> u64 {
+    let all: Vec<_> = store.collection_states().collect();
+    // Writing to memory fails only if there is none left.
+    let bytes = postcard::to_vec(&all).unwrap_or_default();
+    blake3::hash(&bytes).as_bytes().first_chunk().copied().map_or(0, u64::from_le_bytes)
 }

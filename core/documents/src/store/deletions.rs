@@ -42,6 +42,11 @@ impl Deletions {
         self.kept.get(self.arrivals.get(&id)?)
     }
 
+    /// The number of the change that was the deletion of a document.
+    pub(super) fn arrival_of(&self, id: DocumentId) -> Option<u64> {
+        self.arrivals.get(&id).copied()
+    }
+
     /// The deletions after this change, in order.
     pub(super) fn after(&self, arrival: u64) -> impl Iterator<Item = (u64, &Deletion)> {
         self.kept.range(arrival.saturating_add(1)..).map(|(arrival, deletion)| (*arrival, deletion))

@@ -114,7 +114,24 @@ impl CollectionIndex {
         if self.documents.get(&id).is_none_or(|entry| entry.state.is_alive()) {
             return false;
         }
-        let Some(entry) = self.documents.remove(&id) else { return false };
+        let Some(entry) = self.remove(id) else { return false };
+        self.deletions.note(id, &entry, deletions_max);
+        true
+    }
+
+    /// Removes all that has arrived after this change, without a trace.
+    pub(super) fn remove_after(&mut self, arrival: u64) {
+        let deleted = self.deletions.after(arrival).map(|(_, deletion)| deletion.id);
+        let later: Vec<DocumentId> = self.arrived_after(arrival).map(|(id, _)| id).chain(deleted).collect();
+        for id in later {
+            if self.remove(id).is_none() {
+                self.deletions.take_back(id);
+            }
+        }
+    }
+
+    fn remove(&mut self, id: DocumentId) -> Option<IndexEntry> {
+        let entry = self.documents.remove(&id)?;
         self.named -= usize::from(id.is_of_name());
         self.bytes -= entry.state.as_bytes().len() as u64;
         let seen = entry.state.seen();
@@ -123,8 +140,7 @@ impl CollectionIndex {
             self.dead_bytes -= entry.state.as_bytes().len() as u64;
         }
         seen.writes().for_each(|stamp| self.forget_write(stamp, id));
-        self.deletions.note(id, &entry, deletions_max);
-        true
+        Some(entry)
     }
 
     /// Asserts that all indexes and sums follow from the documents.

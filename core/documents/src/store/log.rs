@@ -4,7 +4,7 @@ use seedbed_contract::{NodeId, Time};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::deletions::Deletion;
-use super::index::CollectionIndex;
+use super::undo::Replaced;
 use super::{Store, StoredCollection};
 use crate::collection::{CollectionState, Name};
 use crate::{DocumentId, DocumentState, Limits, Refusal, Stamp, Writer};
@@ -200,6 +200,9 @@ impl Store {
     pub(super) fn take(&mut self, change: Change) -> Record {
         let survivors = if self.has_earlier_rules { Vec::new() } else { self.survivors(&change) };
         self.arrivals += 1 + survivors.len() as u64;
+        if let Some(replaced) = self.replaced_by(&change) {
+            self.undo.push(self.arrivals, replaced);
+        }
         self.set(&change, self.arrivals, survivors);
         if cfg!(debug_assertions) {
             self.assert_invariants(&change);
@@ -213,7 +216,9 @@ impl Store {
                 let stored = self.collections.entry(name.clone()).or_default();
                 if stored.state.epoch != state.epoch {
                     self.memory -= stored.index.memory();
-                    (stored.index, stored.is_complete) = (CollectionIndex::default(), false);
+                    let discarded = Box::new(std::mem::take(&mut stored.index));
+                    self.undo.push(arrival, Replaced::Documents(name.clone(), discarded));
+                    stored.is_complete = false;
                     for (arrival, (id, state)) in
                         (arrival.saturating_sub(survivors.len() as u64)..).zip(survivors)
                     {

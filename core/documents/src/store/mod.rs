@@ -10,6 +10,7 @@ mod query;
 #[cfg(test)]
 mod tests;
 mod token;
+mod undo;
 
 use seedbed_contract::ordered::OrderedMap;
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,7 @@ pub use self::deletions::Deletion;
 use self::index::CollectionIndex;
 pub use self::log::{Change, Record};
 pub use self::query::{Feed, FeedItem, Filter, Order, Page, Query, Test};
+use self::undo::UndoLog;
 use super::collection::{CollectionState, ID_FIELD, Name};
 use super::document::{DocumentState, WriteContext};
 use super::text::{members, string};
@@ -48,6 +50,7 @@ pub struct Store {
     /// gives the numbers of lost changes to new ones, so the numbers alone do not tell what a reader has.
     lives: Vec<(Writer, u64)>,
     collections: OrderedMap<Name, StoredCollection>,
+    undo: UndoLog,
 }
 
 /// A collection and its documents.
@@ -145,6 +148,7 @@ impl Store {
             memory: 0,
             lives: Vec::new(),
             collections,
+            undo: UndoLog::default(),
         }
     }
 
@@ -168,6 +172,23 @@ impl Store {
             incarnation,
             ..Self::new(self.node, self.limits)
         }
+    }
+
+    /// A store with only one document of this one, and the state of its collection.
+    pub(crate) fn excerpt(&self, name: &Name, id: DocumentId) -> Self {
+        let mut excerpt = Self { clock: self.clock, ..self.emptied() };
+        if let Some(state) = self.collection_state(name) {
+            excerpt.take(Change::Collection { name: name.clone(), state: state.clone() });
+            if let Some(document) = self.state(name.as_str(), id).cloned() {
+                excerpt.take(Change::Document {
+                    collection: name.clone(),
+                    epoch: state.epoch,
+                    id,
+                    state: document,
+                });
+            }
+        }
+        excerpt
     }
 
     /// The number that tells this store apart from earlier ones of the replica; 0 if it is not set yet.
@@ -295,7 +316,7 @@ impl Store {
     }
 
     /// Creates or replaces a whole document. If `expected` is given, the document's current state must have
-    /// this hash.
+    /// this version.
     ///
     /// # Errors
     /// If the collection does not exist, or if the document is not in the expected state, exceeds a limit or
@@ -315,7 +336,7 @@ impl Store {
     }
 
     /// Applies a merge patch (RFC 7396) to a document. If `expected` is given, the document's current state
-    /// must have this hash.
+    /// must have this version.
     ///
     /// # Errors
     /// If the collection or document does not exist, or if the document is not in the expected state, exceeds
@@ -379,7 +400,7 @@ impl Store {
         }))
     }
 
-    /// Deletes a document. If `expected` is given, the document's current state must have this hash.
+    /// Deletes a document. If `expected` is given, the document's current state must have this version.
     ///
     /// # Errors
     /// If the collection or document does not exist, or if the document is not in the expected state.
@@ -411,6 +432,12 @@ impl Store {
     ) -> Result<WriteResult, Refusal> {
         self.clock.see(state.version(), wall, self.limits.clock_ahead_ms)?;
         self.write(name, id, wall, |_, writing| state.delete_again(writing))
+    }
+
+    /// The version that clients are told for a state.
+    pub(crate) fn version_of(&self, state: &DocumentState) -> [u8; 32] {
+        // Both came with version 7 of the protocol, and earlier replicas accept only the hash.
+        if self.has_earlier_counters || !state.is_alive() { state.hash() } else { state.tag() }
     }
 
     /// Records that the collection has the writes of all earlier lives of this replica, as far as any replica
@@ -649,7 +676,7 @@ pub(crate) fn own_id(body: &Json) -> Result<Option<DocumentId>, Refusal> {
 /// Checks that a document is in the state that its writer expects.
 fn check(state: Option<&DocumentState>, expected: Option<&[u8; 32]>) -> Result<(), Refusal> {
     match expected {
-        Some(expected) if state.is_none_or(|state| !state.is_alive() || state.hash() != *expected) => {
+        Some(expected) if state.is_none_or(|state| !state.is_alive() || !state.has_version(expected)) => {
             Err(Refusal::HasChanged)
         }
         _ => Ok(()),

@@ -77,22 +77,30 @@ impl<T> Changes<T> {
     /// Fetches the next batch; nothing if the life is over.
     async fn fetch(&mut self, life: &Life) -> Result<(), Error> {
         let handle = life.handle::<Replica>();
-        let name = self.collection.name.clone();
-        let after = self.after.clone();
-        // The store has a cursor for each change. The reply to `ReadChanges` has only that of the last one.
-        let feed = handle
-            .inspect(move |replica| replica.store().changes(name.as_str(), after.as_deref(), BATCH_MAX));
-        let Some(feed) = feed.await.transpose()? else { return Ok(()) };
-        if feed.changes.is_empty() {
-            return Ok(());
+        loop {
+            let (name, after) = (self.collection.name.clone(), self.after.clone());
+            // The store has a cursor for each change. The reply to `ReadChanges` has only that of the last one.
+            let feed = handle.inspect(move |replica| {
+                let store = replica.readable_store()?;
+                store.changes(name.as_str(), after.as_deref(), BATCH_MAX).map(|feed| (feed, store.arrivals()))
+            });
+            let Some((feed, arrivals)) = feed.await.transpose()? else { return Ok(()) };
+            if feed.changes.is_empty() {
+                return Ok(());
+            }
+            // The store is ahead of the disk. The reply to any read waits until all earlier changes are synced or refused.
+            match handle.command(Command::ReadSchema { collection: self.collection.name.clone() }).await {
+                Err(CommandError::Ended) => return Ok(()),
+                Err(CommandError::DiskFull) => continue,
+                barrier => successful(barrier)?,
+            };
+            let is_durable =
+                move |replica: &Replica| replica.readable_store().is_ok_and(|it| it.arrivals() >= arrivals);
+            if handle.inspect(is_durable).await == Some(true) {
+                self.fetched = feed.changes.into();
+                self.after = Some(feed.next);
+                return Ok(());
+            }
         }
-        // The store is ahead of the disk. The reply to any read waits until all earlier changes are synced.
-        let barrier = handle.command(Command::ReadSchema { collection: self.collection.name.clone() }).await;
-        if !matches!(barrier, Err(CommandError::Ended)) {
-            successful(barrier)?;
-            self.fetched = feed.changes.into();
-            self.after = Some(feed.next);
-        }
-        Ok(())
     }
 }

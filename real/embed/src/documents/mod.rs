@@ -94,8 +94,11 @@ async fn create(lives: &Lives, name: &Name, schema: &seedbed_core_documents::Sch
 /// Sends a command that changes nothing, and repeats it if the node restarts.
 async fn read(lives: &Lives, command: Command) -> Result<Reply, Error> {
     let mut life = lives.current().await?;
+    let mut is_repeated = false;
     loop {
         match life.handle::<Replica>().command_transfer(command.clone()).await {
+            // The read has waited for a write that the disk refused. The replica now knows what its disk has.
+            Err(CommandError::DiskFull) if !is_repeated => is_repeated = true,
             Err(CommandError::Ended) => life = lives.after(&life).await?,
             outcome => return successful(outcome),
         }

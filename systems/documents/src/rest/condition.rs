@@ -53,27 +53,29 @@ impl Write<'_> {
             Some(Simple::Present | Simple::Absent) | None => None,
         };
         if let Some(known) = known {
-            return Ok((known, self.copies.ask(self.api, command(known)?).await?));
+            let mut answered = self.copies.ask(self.api, command(known)?).await?;
+            if known != Precondition::Anything
+                && matches!(answered.reply, Reply::Refused(Refusal::NoSuchDocument))
+            {
+                // The answer must not depend on whether the replica still has a tombstone.
+                answered.reply = Reply::Refused(Refusal::HasChanged);
+            }
+            return Ok((known, answered));
         }
-        for attempt in 0..ATTEMPTS_MAX {
-            // This replica may only lack a write that the others have, such as the creation of the collection.
-            let may_be_stale = attempt == 0 && self.copies.are_several();
-            let current = found(self.api, self.collection, self.id).await;
-            let current = match current {
-                Err(absent) if absent.status == StatusCode::NOT_FOUND && may_be_stale => {
-                    self.catch_up().await?;
+        // This replica may only lack a write that the others have, such as the creation of the collection. So a failure is
+        // judged again with their states.
+        let mut readers = Copies::Named(1);
+        for _ in 0..ATTEMPTS_MAX {
+            let checked =
+                self.check(readers).await.and_then(|unchanged| Ok((unchanged, command(unchanged)?)));
+            let (unchanged, command) = match checked {
+                Err(unmet) if readers != self.copies && is_verdict(&unmet) => {
+                    readers = self.copies;
                     continue;
                 }
-                current => current?.map(|found| found.version),
+                checked => checked?,
             };
-            let verdict = self.conditions.check_write(current.map(Validators::of_version).as_ref());
-            if verdict.is_err() && may_be_stale {
-                self.catch_up().await?;
-                continue;
-            }
-            verdict?;
-            let unchanged = current.map_or(Precondition::Absence, Precondition::Version);
-            match self.copies.ask(self.api, command(unchanged)?).await? {
+            match self.copies.ask(self.api, command).await? {
                 // Somebody has changed the document since the look.
                 Answered { reply: Reply::Refused(Refusal::HasChanged | Refusal::DocumentExists), .. } => {}
                 answered => return Ok((unchanged, answered)),
@@ -82,20 +84,27 @@ impl Write<'_> {
         Err(contended())
     }
 
-    /// Merges the states that the other replicas of the write have of the document.
-    async fn catch_up(&self) -> Result<(), Problem> {
-        let read = Command::GetDocument { collection: self.collection.clone(), id: self.id };
-        self.copies.ask(self.api, read).await.map(drop)
+    /// Checks the conditions against the document that these replicas have. Returns what must not change until the write.
+    async fn check(&self, readers: Copies) -> Result<Precondition, Problem> {
+        let current = found(self.api, readers, self.collection, self.id).await?.map(|found| found.version);
+        self.conditions.check_write(current.map(Validators::of_version).as_ref())?;
+        Ok(current.map_or(Precondition::Absence, Precondition::Version))
     }
+}
+
+/// Whether a problem follows from what a replica has.
+pub(super) fn is_verdict(problem: &Problem) -> bool {
+    matches!(problem.status, StatusCode::NOT_FOUND | StatusCode::PRECONDITION_FAILED)
 }
 
 /// A document, if there is one.
 pub(super) async fn found(
     api: &ApiState<Replica>,
+    readers: Copies,
     collection: &Name,
     id: DocumentId,
 ) -> Result<Option<DocumentView>, Problem> {
-    match api.ask(Command::GetDocument { collection: collection.clone(), id }).await? {
+    match readers.ask(api, Command::GetDocument { collection: collection.clone(), id }).await?.reply {
         Reply::Document(found) => Ok(Some(found)),
         Reply::Refused(Refusal::NoSuchDocument) => Ok(None),
         other => Err(errors::unexpected(other)),

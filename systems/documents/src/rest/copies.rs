@@ -57,20 +57,11 @@ impl Copies {
         }
     }
 
-    pub(super) const fn are_several(self) -> bool {
-        !matches!(self, Self::Named(1))
-    }
-
     /// Gives the node a command.
     pub(super) async fn ask(self, api: &ApiState<Replica>, command: Command) -> Result<Answered, Problem> {
         let is_read = command.is_read();
-        let reply = match self {
-            Self::Named(1) => api.ask(command).await?,
-            Self::Named(copies) => {
-                api.ask_transfer(Command::WriteCopies { command: Box::new(command), copies }).await?
-            }
-            Self::Majority => api.ask_transfer(Command::Majority(Box::new(command))).await?,
-        };
+        let reply =
+            if is_read { self.send_read(api, command).await? } else { self.send(api, command).await? };
         match reply {
             Reply::FewerCopies { have, copies } if is_read => {
                 let detail = format!(
@@ -93,4 +84,29 @@ impl Copies {
             reply => Ok(Answered { reply, is_confirmed: true }),
         }
     }
+
+    async fn send(self, api: &ApiState<Replica>, command: Command) -> Result<Reply, Problem> {
+        match self {
+            Self::Named(1) => api.ask(command).await,
+            Self::Named(copies) => {
+                api.ask_transfer(Command::WriteCopies { command: Box::new(command), copies }).await
+            }
+            Self::Majority => api.ask_transfer(Command::Majority(Box::new(command))).await,
+        }
+    }
+
+    /// A read fails if it has waited for a write that the disk refuses. By the second attempt, the replica knows what its disk has.
+    async fn send_read(self, api: &ApiState<Replica>, command: Command) -> Result<Reply, Problem> {
+        match self.send(api, command.clone()).await {
+            Err(problem) if problem.status == StatusCode::INSUFFICIENT_STORAGE => {
+                self.send(api, command).await
+            }
+            outcome => outcome,
+        }
+    }
+}
+
+/// Reads from this replica alone.
+pub(super) async fn read_locally(api: &ApiState<Replica>, command: Command) -> Result<Reply, Problem> {
+    Copies::Named(1).send_read(api, command).await
 }

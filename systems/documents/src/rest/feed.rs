@@ -93,7 +93,12 @@ impl Reader {
     async fn fill(&mut self) -> Result<usize, Problem> {
         self.durable.mark_unchanged();
         let (collection, after) = (self.collection.clone(), self.after.clone());
-        match self.api.ask(Command::ReadChanges { collection, after, limit: BATCH_MAX }).await? {
+        match super::copies::read_locally(
+            &self.api,
+            Command::ReadChanges { collection, after, limit: BATCH_MAX },
+        )
+        .await?
+        {
             Reply::Changes { documents, next } => {
                 let count = documents.len();
                 for (at, found) in documents.iter().enumerate() {

@@ -12,7 +12,7 @@ use seedbed_transport::http::rest::{self, json_text};
 use seedbed_transport::http::{ApiState, Caller, Problem};
 use serde_json::json;
 
-use super::copies::Copies;
+use super::copies::{Copies, read_locally};
 use super::target::{self, InCollection, InDocument, Key};
 use super::writing::Plan;
 use super::{errors, query};
@@ -26,7 +26,7 @@ pub(super) async fn collections(
     uri: Uri,
 ) -> Result<Response, Problem> {
     Copies::refuse_quorum(&uri)?;
-    match api.ask(Command::ListCollections).await? {
+    match read_locally(&api, Command::ListCollections).await? {
         Reply::Collections(names) => {
             let names = names.iter().filter(|name| caller.may(Level::Read, &name.to_string()));
             let names: Vec<String> = names.map(|name| format!("\"{name}\"")).collect();
@@ -43,7 +43,7 @@ pub(super) async fn collection(
 ) -> Result<Response, Problem> {
     Copies::refuse_quorum(&uri)?;
     let collection = target::collection(path)?;
-    match api.ask(Command::ReadSchema { collection: collection.clone() }).await? {
+    match read_locally(&api, Command::ReadSchema { collection: collection.clone() }).await? {
         Reply::Schema(schema) => {
             let schema = Plan::from(&schema);
             Ok(rest::json(&json!({ "collection": collection.as_str(), "schema": schema })))
@@ -94,7 +94,7 @@ pub(super) async fn documents(
     let collection = target::collection(path)?;
     Copies::refuse_quorum(&uri)?;
     let query = query::read(uri.query())?;
-    match api.ask(Command::ReadCollection { collection, query }).await? {
+    match read_locally(&api, Command::ReadCollection { collection, query }).await? {
         Reply::Documents { documents, next, changes } => {
             let mut text = String::from("{\"documents\":[");
             for (at, found) in documents.iter().enumerate() {

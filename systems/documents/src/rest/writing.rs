@@ -211,10 +211,14 @@ pub(super) async fn put(
     let is_kept = match sent {
         None => false,
         // The write is on disk, whatever comes of this question.
-        Some(sent) => condition::found(&api, &collection, id).await.ok().flatten().is_some_and(|found| {
-            let tag = conditions::tag(found.version);
-            found.document == Some(sent) && response.headers().get(header::ETAG) == Some(&tag)
-        }),
+        Some(sent) => {
+            condition::found(&api, Copies::Named(1), &collection, id).await.ok().flatten().is_some_and(
+                |found| {
+                    let tag = conditions::tag(found.version);
+                    found.document == Some(sent) && response.headers().get(header::ETAG) == Some(&tag)
+                },
+            )
+        }
     };
     if !is_kept {
         response.headers_mut().remove(header::ETAG);
@@ -268,7 +272,7 @@ pub(super) async fn delete(
     };
     let (_, Answered { reply, is_confirmed }) = match write.run(command).await {
         // The conditions were judged by a look, which may have seen a deletion with too few copies.
-        Err(unmet) if matches!(unmet.status, StatusCode::NOT_FOUND | StatusCode::PRECONDITION_FAILED) => {
+        Err(unmet) if condition::is_verdict(&unmet) => {
             return Err(match copies.ask(&api, command(Precondition::Version(NO_VERSION))?).await?.reply {
                 Reply::Refused(Refusal::NoSuchDocument | Refusal::NoSuchCollection | Refusal::HasChanged) => {
                     unmet

@@ -2,7 +2,7 @@
 
 use seedbed_contract::cached_condition::{CachedCondition, Scan, Summary};
 use seedbed_contract::frame::HEADER_SIZE;
-use seedbed_contract::{Findings, NodeId, Time};
+use seedbed_contract::{Findings, NodeId, Time, Wire};
 
 use super::{WorldView, nodes};
 use crate::Name;
@@ -47,6 +47,7 @@ impl Agreement {
             Message::Documents { documents, .. } => {
                 documents.iter().map(|(_, state)| state.as_bytes().len()).sum()
             }
+            Message::Sweep { .. } | Message::Swept { .. } => HEADER_SIZE + message.size() as usize,
             _ => 0,
         };
     }

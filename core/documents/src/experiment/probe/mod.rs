@@ -30,7 +30,7 @@ use self::spreading::{Spreading, WriteStep, collection_epoch};
 use self::witnesses::Witnesses;
 use crate::reconcile::{SessionOutcome, WRITERS_MAX};
 use crate::replica::anti_entropy::overlay;
-use crate::replica::{Command, Config, Notice, Replica, Reply};
+use crate::replica::{Command, Config, Message, Notice, Replica, Reply};
 use crate::store::{Receipt, Store};
 use crate::{Deletes, DocumentId, Name, Refusal, Stamp, Writer};
 
@@ -207,6 +207,11 @@ impl Probe<Replica> for ReplicaProbe {
             Observation::Sent { from, to, message } => {
                 findings.add("sent", 1.0);
                 self.agreement.on_sent(message);
+                if let (Message::QuorumAnswer { changes, .. }, Some(reads)) = (message, &mut self.reads)
+                    && view.state(to).is_some_and(|coordinator| coordinator.is_full)
+                {
+                    reads.on_answer_to_full_disk(to, changes);
+                }
                 self.witnesses.on_sent(from, to, view);
             }
             Observation::End => {
@@ -339,7 +344,8 @@ impl ReplicaProbe {
         match (command, reply) {
             (Command::GetDocument { collection, .. }, Reply::Document(found)) => {
                 findings.add("reads", 1.0);
-                self.shown.on_read((node, id), collection, found, view.now(), findings);
+                let is_full = view.state(node).is_some_and(|replica| replica.is_full);
+                self.shown.on_read((node, id), collection, (found, is_full), view.now(), findings);
             }
             (_, Reply::Documents { documents, .. } | Reply::Changes { documents, .. }) => {
                 findings.add("reads", documents.len() as f64)

@@ -12,8 +12,11 @@ use super::spreading::{Spreading, collection_epoch};
 use super::staleness::Staleness;
 use super::{DocumentLife, WorldView, nodes};
 use crate::replica::{Command, Reply};
-use crate::store::{Receipt, Store};
+use crate::store::{Change, Receipt, Store};
 use crate::{DocumentId, DocumentState, Name, Refusal};
+
+/// The maximum number of merges that the probe considers for one read.
+const STATES_MAX: usize = 64;
 
 /// Measures what reads lack. It must see every step.
 #[derive(Clone, Debug)]
@@ -58,7 +61,9 @@ impl Reads {
         view: WorldView<'_>,
     ) {
         let Command::GetDocument { collection, id } = command.without_copies() else { return };
-        let state = view.state(node).and_then(|replica| replica.store().state(collection.as_str(), *id));
+        let state = view
+            .state(node)
+            .and_then(|replica| replica.readable_store().ok()?.state(collection.as_str(), *id));
         let read = OpenRead {
             collection: collection.clone(),
             id: *id,
@@ -80,6 +85,28 @@ impl Reads {
         }
     }
 
+    /// A member answers a coordinator whose disk is full. That merges the answer only for its reply, so its store does not show it.
+    pub(super) fn on_answer_to_full_disk(&mut self, node: NodeId, changes: &[Change]) {
+        for read in self.open[node.0 as usize].of_quorum.values_mut() {
+            for change in changes {
+                let Change::Document { collection, id, state, .. } = change else { continue };
+                if (collection, *id) != (&read.collection, read.id) {
+                    continue;
+                }
+                // Any of the earlier answers may be lost.
+                for earlier in read.states.clone() {
+                    let mut merged = state.clone();
+                    earlier.iter().for_each(|earlier| _ = merged.join(earlier));
+                    if !read.states.iter().flatten().any(|known| *known == merged)
+                        && read.states.len() < STATES_MAX
+                    {
+                        read.states.push(Some(merged));
+                    }
+                }
+            }
+        }
+    }
+
     /// A node has answered a command that only reads.
     pub(super) fn on_reply(
         &mut self,
@@ -97,7 +124,7 @@ impl Reads {
         let (outcome, state) = match reply {
             Reply::Document(found) => {
                 // Only a Byzantine replica shows a state that it never had.
-                let Some(state) = states.flatten().find(|state| state.hash() == found.version.0) else {
+                let Some(state) = states.flatten().find(|state| state.has_version(&found.version.0)) else {
                     return;
                 };
                 (Outcome::Document(found.version, state.clone()), Some(state))

@@ -41,14 +41,17 @@ impl Shown {
         &mut self,
         (node, number): (NodeId, CommandId),
         collection: &Name,
-        found: &DocumentView,
+        (found, has_full_disk): (&DocumentView, bool),
         now: Time,
         findings: &mut Findings,
     ) {
         let &DocumentView { id, stamp, .. } = found;
         let key = (node, collection.clone(), id);
         let before = if let Some(before) = self.before_quorum.remove(&(node, number)) {
-            self.raise(key, stamp);
+            // A coordinator with a full disk cannot keep what the members have told it.
+            if !has_full_disk {
+                self.raise(key, stamp);
+            }
             before
         } else {
             self.last.insert(key, stamp)

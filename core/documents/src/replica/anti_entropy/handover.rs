@@ -285,6 +285,8 @@ impl Replica {
             let change = Change::Document { collection: collection.clone(), epoch, id, state };
             store.restore(&store::Record::Changed { arrival, change });
         }
-        self.store = store;
+        let old = std::mem::replace(&mut self.store, store);
+        self.store.supersede(old);
+        self.disk.on_rewritten(&self.store);
     }
 }

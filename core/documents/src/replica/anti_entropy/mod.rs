@@ -3,6 +3,7 @@
 pub(super) mod batch_limits;
 pub(super) mod coverage;
 pub(super) mod exchange;
+pub(super) mod failures;
 mod former_writers;
 pub(super) mod handover;
 pub(crate) mod overlay;
@@ -10,3 +11,4 @@ pub(super) mod partners;
 pub(super) mod pushing;
 pub(crate) mod review;
 pub(super) mod sessions;
+pub(super) mod sweep;

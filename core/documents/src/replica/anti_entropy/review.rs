@@ -485,6 +485,17 @@ impl Replica {
                 };
                 documents.iter().all(|(id, state)| self.check_decidable(from, &collection, *id, state, cx))
             }
+            Message::Sweep { request, .. } => {
+                let (collection, documents) = request.given();
+                documents.iter().all(|(id, state)| self.check_decidable(from, collection, *id, state, cx))
+            }
+            Message::Swept { id, answer } => {
+                let Some(collection) = self.sweeps.collection_of(from, *id).cloned() else { return true };
+                answer
+                    .documents()
+                    .iter()
+                    .all(|(id, state)| self.check_decidable(from, &collection, *id, state, cx))
+            }
             _ => true,
         }
     }

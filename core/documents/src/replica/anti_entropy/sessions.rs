@@ -3,7 +3,7 @@
 //! Sessions start in rounds, and as soon as a connection is up. A session finds out what each side lacks.
 //! Each side then sends the missing documents in batches, one at a time, so that memory stays limited. A side
 //! that receives no answer repeats its message, gives up after three attempts, and leaves the rest to the
-//! next round. While long messages cross the link, it only waits. A peer that lies or stops can waste a session, but do no other harm.
+//! next round, or to a [sweep](super::sweep). While long messages cross the link, it only waits. A peer that lies or stops can waste a session, but do no other harm.
 //!
 //! One peer takes at most half of a replica's sessions, whoever opened them. Neither the sessions that a
 //! replica opens nor those that it accepts ever fill every slot.
@@ -71,7 +71,7 @@ impl Replica {
 
     /// The collections that exist, and the deleted ones with hidden documents. Those show once their collection is created again.
     pub(in crate::replica) fn synced_collections(&self) -> Vec<Name> {
-        let has_hidden = |name: &Name| self.adapts_sessions && self.store.count(name.as_str()).0 > 0;
+        let has_hidden = |name: &Name| self.is_current && self.store.count(name.as_str()).0 > 0;
         let synced = self
             .store
             .collection_states()
@@ -109,7 +109,7 @@ impl Replica {
         while self.has_room(|opener| opener == self.me) {
             let next = self.waiting.iter().position(|(peer, _)| self.has_room_with(*peer));
             let Some((peer, collection)) = next.and_then(|next| self.waiting.remove(next)) else { return };
-            if !self.has_session(peer, &collection) {
+            if !self.has_session(peer, &collection) && !self.sweeps.covers(peer, &collection, cx.now) {
                 self.open(peer, collection, cx);
             }
         }
@@ -161,6 +161,7 @@ impl Replica {
             self.resend_attempts(peer, cx);
             self.tell_replaced_schemas(peer, cx);
             self.review(peer, cx);
+            self.repeat_lost_request(peer, cx);
         }
         if up && cx.now >= self.holds_off_until {
             self.waiting.extend(self.synced_collections().into_iter().map(|name| (peer, name)));
@@ -233,10 +234,7 @@ impl Replica {
 
     /// A fingerprint of the states of all collections.
     pub(crate) fn fingerprint(&self) -> u64 {
-        let all: Vec<_> = self.store.collection_states().collect();
-        // Writing to memory fails only if there is none left.
-        let bytes = postcard::to_vec(&all).unwrap_or_default();
-        blake3::hash(&bytes).as_bytes().first_chunk().copied().map_or(0, u64::from_le_bytes)
+        crate::replica::fingerprint(&self.store)
     }
 
     /// Handles the first message of a session.
@@ -267,6 +265,10 @@ impl Replica {
             // Batches of the first attempt may still arrive, and pass for those of a second one.
             return self.decline(from, id, cx);
         }
+        self.sweeps.on_opened_by(from, &collection);
+        if self.sweeps.is_own(from, &collection) {
+            return self.decline(from, id, cx);
+        }
         let is_same = |(_, exchange): &(&SessionId, &Exchange)| {
             exchange.peer == from && exchange.collection == collection
         };
@@ -278,7 +280,7 @@ impl Replica {
         let is_mine = running.is_some_and(|id| id.opener == self.me && self.me < from && crosses(&id));
         let is_postponed = self.channel(from).postpones_session(&collection, cx.now);
         // A replica that has missed the creation of a deleted collection must decline, so that it gets the catalogue.
-        let is_synced = self.adapts_sessions && has_same_catalogue
+        let is_synced = self.is_current && has_same_catalogue
             || self.store.collections().any(|(name, _)| *name == collection);
         let index = self.indexes.get(&collection).filter(|index| is_synced && index.epoch == epoch);
         let has_room = self.has_room(|opener| opener != self.me) && self.has_room_with(from) && !is_postponed;
@@ -405,7 +407,7 @@ impl Replica {
             return;
         }
         exchange.attempts += 1;
-        if self.adapts_sessions && exchange.batch.is_some() {
+        if self.is_current && exchange.batch.is_some() {
             self.batch_limits.on_repeated(exchange.peer, exchange.batch_bytes);
         }
         let body = exchange.session.last().to_vec();
@@ -458,7 +460,8 @@ impl Replica {
     ) -> Option<Exchange> {
         cx.cancel(Timer::Answer(id));
         let exchange = self.exchanges.remove(&id)?;
-        if self.adapts_sessions && exchange.batch.as_ref().is_some_and(|(documents, _)| documents.len() > 1) {
+        self.count_session(&exchange, cx);
+        if self.is_current && exchange.batch.as_ref().is_some_and(|(documents, _)| documents.len() > 1) {
             self.batch_limits.on_lost(exchange.peer);
         }
         if id.opener != self.me && (exchange.number > 0 || exchange.batch.is_some()) {

@@ -182,6 +182,10 @@ impl Channel {
         (self.is_down, self.is_silent) = (false, false);
     }
 
+    pub(in crate::replica) const fn is_down(&self) -> bool {
+        self.is_down
+    }
+
     /// Whether the member is known not to answer.
     pub(in crate::replica) const fn is_absent(&self) -> bool {
         self.is_down || self.is_silent

@@ -36,7 +36,7 @@ impl Replica {
             if !self.channel(to).is_moving(cx.now) {
                 self.send_probe(to, cx);
             }
-            cx.send(to, Message::Announcement);
+            self.send_when_durable(to, Message::Announcement, cx);
         }
         // A blocked message counts as lost, so whatever waits for it is repeated.
         let is_blocked = self.reviews.block(to, &message);
@@ -48,10 +48,11 @@ impl Replica {
         if let Message::Keep { write, .. } = &message {
             channel.mark(write.mark, bytes, cx.now);
         }
+        let needs_mark = channel.needs_mark();
         if !is_blocked {
-            cx.send(to, message);
+            self.send_when_durable(to, message, cx);
         }
-        if channel.needs_mark() {
+        if needs_mark {
             self.send_probe(to, cx);
         }
         end
@@ -64,10 +65,10 @@ impl Replica {
         }
     }
 
-    fn send_probe(&mut self, to: NodeId, cx: &mut Context<'_, Self>) {
+    pub(super) fn send_probe(&mut self, to: NodeId, cx: &mut Context<'_, Self>) {
         let number = self.next_mark();
         self.channel(to).mark(number, 0, cx.now);
-        cx.send(to, Message::LinkProbe { mark: number });
+        self.send_when_durable(to, Message::LinkProbe { mark: number }, cx);
     }
 
     /// The numbers of each life begin at a random place, so that a late answer to an earlier life confirms nothing.
@@ -81,6 +82,7 @@ impl Replica {
         self.channel(from).on_answer(number, cx.now);
         self.confirm_part(from, number, cx);
         self.send_parts(from, cx);
+        self.repeat_lost_request(from, cx);
         self.catch_up(from, cx);
     }
 

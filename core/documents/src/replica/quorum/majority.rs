@@ -123,7 +123,7 @@ impl Replica {
     pub(super) fn carry_out_alone(&mut self, id: CommandId, command: Command, cx: &mut Context<'_, Self>) {
         let is_read = command.is_read();
         let reply = self.execute(command, cx).unwrap_or_else(Reply::Refused);
-        cx.reply(id, if is_read { reply } else { unconfirmed(reply) });
+        self.reply_when_durable(id, if is_read { reply } else { unconfirmed(reply) }, cx);
         // The answer to a probe tells that a member is back.
         for member in self.others.to_vec() {
             if self.is_known_absent(member) {

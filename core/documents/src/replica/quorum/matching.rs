@@ -58,7 +58,10 @@ impl Replica {
         MatchingRequest { collection, catalogue, content, known }: MatchingRequest,
         cx: &mut Context<'_, Self>,
     ) {
-        let own = self.store.matching(collection.as_str(), &content).unwrap_or_default();
+        let own = self
+            .readable_store()
+            .and_then(|store| store.matching(collection.as_str(), &content))
+            .unwrap_or_default();
         let mut documents: OrderedMap<_, _> = own.into_iter().map(|id| (id, None)).collect();
         documents.extend(known.into_iter().map(|(id, hash)| (id, Some(hash))));
         self.answer_read(from, read, (&collection, catalogue), documents, cx);

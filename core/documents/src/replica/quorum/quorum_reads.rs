@@ -14,8 +14,8 @@ use super::matching::Matches;
 use crate::reconcile::Method;
 use crate::replica::flow::channel::LONG;
 use crate::replica::messages::{Command, Message, QuorumRequest, Reply, SessionId, Timer};
-use crate::replica::{MAJORITIES_SINCE, Replica};
-use crate::store::Change;
+use crate::replica::{MAJORITIES_SINCE, Replica, commands, fingerprint};
+use crate::store::{Change, Store};
 use crate::{DocumentId, DocumentState, Name, Refusal, Stamp};
 
 /// A read whose client waits until several replicas have answered.
@@ -33,6 +33,9 @@ pub(in crate::replica) struct PendingRead {
     /// Set if the write deletes by content. These documents are then asked for.
     #[serde(skip)]
     matches: Option<Matches>,
+    /// While the disk is full, the answers are merged into this copy of the document.
+    #[serde(skip)]
+    excerpt: Option<Box<Store>>,
 }
 
 impl PendingRead {
@@ -83,8 +86,20 @@ impl Replica {
         let matches = write.as_ref().filter(|_| finds_matches).and_then(|write| self.matches_of(write));
         let (began, deliveries) = (cx.now, Deliveries::to(self.others.as_slice()));
         let write = write.map(Box::new);
+        let kept = self.readable_store().ok().filter(|_| self.is_full);
+        let excerpt = kept.map(|kept| Box::new(kept.excerpt(&collection, document)));
         self.begin_read(
-            PendingRead { command: id, collection, document, quorum, began, deliveries, write, matches },
+            PendingRead {
+                command: id,
+                collection,
+                document,
+                quorum,
+                began,
+                deliveries,
+                write,
+                matches,
+                excerpt,
+            },
             cx,
         );
     }
@@ -119,14 +134,16 @@ impl Replica {
     }
 
     fn read_request(&self, read: SessionId) -> Message {
-        let PendingRead { collection, document, matches, .. } =
+        let PendingRead { collection, document, matches, excerpt, .. } =
             self.reads.get(&read).expect("the read is pending");
         if let Some(matches) = matches {
             return Message::MatchingRead { read, request: self.matching_request(collection, matches) };
         }
-        let known = self.store.state(collection.as_str(), *document).map(DocumentState::hash);
-        let epoch = self.indexes.get(collection).map_or(Stamp::ZERO, |index| index.epoch);
-        let (collection, catalogue) = (collection.clone(), self.catalogue);
+        let (store, catalogue) =
+            excerpt.as_deref().map_or((&self.store, self.catalogue), |it| (it, fingerprint(it)));
+        let known = store.state(collection.as_str(), *document).map(DocumentState::hash);
+        let epoch = store.collection_state(collection).map_or(Stamp::ZERO, |state| state.epoch);
+        let collection = collection.clone();
         let request = QuorumRequest { collection, epoch, catalogue, document: *document, known };
         Message::QuorumRead { read, request }
     }
@@ -156,15 +173,15 @@ impl Replica {
         documents: impl IntoIterator<Item = (DocumentId, Option<[u8; 32]>)>,
         cx: &mut Context<'_, Self>,
     ) {
+        let Ok((store, own_catalogue)) = self.readable() else { return };
         let mut changes = Vec::new();
-        if let Some(state) = self.store.collection_state(collection) {
+        if let Some(state) = store.collection_state(collection) {
             // The creation or deletion of the collection is a write that the coordinator may lack, too.
-            if catalogue != self.catalogue {
+            if catalogue != own_catalogue {
                 changes.push(Change::Collection { name: collection.clone(), state: state.clone() });
             }
             changes.extend(documents.into_iter().filter_map(|(id, known)| {
-                let own =
-                    self.store.state(collection.as_str(), id).filter(|own| Some(own.hash()) != known)?;
+                let own = store.state(collection.as_str(), id).filter(|own| Some(own.hash()) != known)?;
                 Some(Change::Document {
                     collection: collection.clone(),
                     epoch: state.epoch,
@@ -203,7 +220,7 @@ impl Replica {
             return;
         }
         // What this replica cannot merge may be the very write that the client must see.
-        if !self.merge_changes(from, changes, cx).is_whole {
+        if !self.merge_answer(from, read, changes, cx) {
             return self.on_fetch_refused(from, read);
         }
         self.reads.get_mut(&read).expect("merging ends no read").deliveries.confirm(from);
@@ -215,7 +232,26 @@ impl Replica {
         }
     }
 
-    fn finish_read(&mut self, pending: PendingRead, cx: &mut Context<'_, Self>) {
+    /// Returns whether all changes are merged.
+    fn merge_answer(
+        &mut self,
+        from: NodeId,
+        read: SessionId,
+        mut changes: Vec<Change>,
+        cx: &mut Context<'_, Self>,
+    ) -> bool {
+        if !self.is_full {
+            return self.merge_changes(from, changes, cx).is_whole;
+        }
+        changes.retain(|change| {
+            !matches!(change, Change::Document { collection, id, state, .. } if self.has_returned(collection, *id, state))
+        });
+        let wall = self.accepting_clock(cx);
+        let excerpt = self.reads.get_mut(&read).and_then(|pending| pending.excerpt.as_mut());
+        excerpt.is_some_and(|excerpt| changes.iter().all(|change| excerpt.apply(change, wall).is_ok()))
+    }
+
+    fn finish_read(&mut self, mut pending: PendingRead, cx: &mut Context<'_, Self>) {
         if let (Some(asked), Some(write)) = (&pending.matches, &pending.write)
             && !asked.is_second_round
             && let Some(mut matches) = self.matches_of(write).filter(|matches| !asked.include(matches))
@@ -224,10 +260,16 @@ impl Replica {
             let (matches, deliveries) = (Some(matches), Deliveries::to(self.others.as_slice()));
             return self.begin_read(PendingRead { began: cx.now, deliveries, matches, ..pending }, cx);
         }
-        let (id, quorum) = (pending.command, pending.quorum);
+        let (id, quorum, excerpt) = (pending.command, pending.quorum, pending.excerpt.take());
+        if self.is_current && !self.is_full && pending.write.is_none() {
+            self.disk.last_read = Some(Box::new(pending.clone()));
+        }
         match pending.into_command() {
             // Also "no such document" waits for the disk: it may rest on a tombstone that has just arrived.
-            get if get.is_read() => cx.reply(id, self.read(get).unwrap_or_else(Reply::Refused)),
+            get if get.is_read() => {
+                let reply = commands::read(excerpt.as_deref().unwrap_or(&self.store), get);
+                self.reply_when_durable(id, reply.unwrap_or_else(Reply::Refused), cx);
+            }
             write => self.carry_out(id, write, quorum, true, cx),
         }
     }
@@ -282,11 +324,24 @@ impl Replica {
         cx.set(Timer::Answer(read), TICK);
     }
 
-    /// Refuses the reads that wait, because the disk of this replica is full. It could not keep what they merge.
-    pub(in crate::replica) fn give_up_reads(&mut self, cx: &mut Context<'_, Self>) {
-        for (read, pending) in std::mem::take(&mut self.reads) {
-            cx.cancel(Timer::Answer(read));
-            cx.reply_now(pending.command, Reply::Refused(Refusal::NoRoom));
+    /// Begins the reads that wait again, because the disk has become full or has room again. That changes where their answers go.
+    pub(in crate::replica) fn restart_reads(&mut self, cx: &mut Context<'_, Self>) {
+        let dropped = self.disk.last_read.take().map(|pending| *pending);
+        let waiting =
+            std::mem::take(&mut self.reads).into_iter().map(|(read, pending)| (Some(read), pending));
+        for (read, pending) in waiting.chain(dropped.map(|pending| (None, pending))) {
+            read.into_iter().for_each(|read| cx.cancel(Timer::Answer(read)));
+            if pending.write.is_some() || self.readable_store().is_err() {
+                cx.reply_now(pending.command, Reply::Refused(Refusal::NoRoom));
+            } else {
+                self.fetch_for(
+                    pending.command,
+                    (pending.collection, pending.document),
+                    None,
+                    pending.quorum,
+                    cx,
+                );
+            }
         }
     }
 }

@@ -3,6 +3,7 @@
 mod atomic;
 mod copies;
 mod feed;
+mod full_disk;
 mod hostile;
 mod merging;
 mod old_copies;
@@ -13,6 +14,7 @@ mod reopened;
 mod reviews;
 mod sessions;
 mod settling;
+mod sweeps;
 mod tombstones;
 
 use std::collections::VecDeque;

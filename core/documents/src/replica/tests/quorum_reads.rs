@@ -187,10 +187,44 @@ fn what_has_no_quorum_is_refused_with_the_reason() {
 }
 
 #[test]
-fn a_full_disk_ends_the_reads_that_wait() {
+fn a_disk_that_refuses_a_forgotten_record_ends_the_reads_that_wait() {
     let mut net = three();
     begin(&mut net, get(1), 2);
     net.step(A, Input::Full { record: Record::Version(0) });
     net.deliver(&mut delivers);
     assert_eq!(net.replies, [Reply::Refused(Refusal::NoRoom)]);
+}
+
+#[test]
+fn a_member_with_a_full_disk_answers_with_what_its_disk_has() {
+    let mut net = three();
+    patch(&mut net, B, r#"{"kept":1}"#);
+    net.refuse(B, |net| patch(net, B, r#"{"refused":1}"#));
+    assert_eq!(fields(&read(&mut net, get(1), 3, &mut delivers)), ["kept"]);
+}
+
+#[test]
+fn a_coordinator_with_a_full_disk_merges_the_answers_only_for_its_reply() {
+    let mut net = three();
+    patch(&mut net, B, r#"{"b":1}"#);
+    patch(&mut net, C, r#"{"c":1}"#);
+    begin(&mut net, get(1), 3);
+    net.refuse(A, |net| patch(net, A, r#"{"refused":1}"#));
+    let records = net.logs[A].len();
+    net.deliver(&mut delivers);
+    assert_eq!(fields(&net.replies.pop().unwrap()), ["b", "c"]);
+    assert_eq!(fields(&read(&mut net, get(1), 3, &mut delivers)), ["b", "c"]);
+    assert_eq!((fields(&net.ask(A, get(1))).len(), net.logs[A].len()), (0, records));
+}
+
+#[test]
+fn a_read_begins_again_if_the_disk_refuses_what_it_has_merged() {
+    let mut net = three();
+    patch(&mut net, B, r#"{"b":1}"#);
+    begin(&mut net, get(1), 3);
+    net.refuse(A, |net| net.deliver(&mut delivers));
+    // The disk drops this reply.
+    net.replies.clear();
+    net.deliver(&mut delivers);
+    assert_eq!(fields(&net.replies.pop().unwrap()), ["b"]);
 }

@@ -81,11 +81,13 @@ fn a_replica_without_memory_takes_nothing_and_catches_up_later() {
     assert!(matches!(net.ask(B, put), Reply::Refused(Refusal::NoMemory { .. })));
     assert!(matches!(net.nodes[B].obstacle(), Some(Refusal::NoMemory { .. })));
     (0..3).for_each(|_| net.sync(A, B));
+    net.sweep(|_| false);
     assert_eq!(failing_collections(&net), [GaugeValue::Number(1)]);
     (0..30).filter(|id| *id != 7).for_each(|id| net.delete(A, id));
     for _ in 0..20 {
         net.round(A);
         net.round(B);
+        net.sweep(|_| false);
     }
     assert!(net.holds(B, 7) && !net.holds(B, 8));
     assert_eq!(failing_collections(&net), [GaugeValue::Number(0)]);

@@ -17,6 +17,7 @@ fn who_stops_in_the_middle_is_forgotten() {
         net.let_sessions_time_out();
         assert!(net.nodes.iter().all(|node| node.exchanges.is_empty()), "{method:?}");
         assert!(net.timers.iter().all(OrderedSet::is_empty), "{method:?}");
+        net.sweep(|_| false);
         net.sync(A, B);
         assert!((0..50).all(|id| net.holds(B, id)), "{method:?}");
     }
@@ -129,10 +130,11 @@ fn a_full_disk_makes_a_replica_deaf_until_all_of_it_is_written() {
     let record = net.logs[A].pop().unwrap();
     net.step(A, Input::Full { record });
     let get = Command::GetDocument { collection: name(), id: DocumentId::numbered(1) };
-    assert_eq!(net.ask(A, get.clone()), Reply::Refused(Refusal::NoRoom));
+    assert_eq!(net.ask(A, get.clone()), Reply::Refused(Refusal::NoSuchDocument));
     net.sync(B, A);
     assert!(!net.holds(B, 1));
     net.step(A, Input::Timer { timer: Timer::Save });
+    net.step(A, Input::Timer { timer: Timer::Saved });
     assert!(matches!(net.ask(A, get), Reply::Document(_)));
     net.restart(A);
     assert!(net.holds(A, 1));

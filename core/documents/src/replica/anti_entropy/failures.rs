@@ -3,10 +3,10 @@
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Gauge, NodeId};
 
-use super::Replica;
-use super::anti_entropy::exchange::Exchange;
-use super::messages::SessionId;
+use super::exchange::Exchange;
 use crate::Name;
+use crate::replica::Replica;
+use crate::replica::messages::SessionId;
 
 /// The weight of a session that broke off, and of one that a member with other collections has declined. The latter also
 /// happens for a moment whenever a client creates a collection.
@@ -17,11 +17,11 @@ const WEIGHT_MIN: u8 = 2 * BROKEN;
 
 /// For each member and collection, the weight of the sessions that have failed since the last one that left nothing out.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Failures(OrderedMap<(NodeId, Name), u8>);
+pub(in crate::replica) struct Failures(OrderedMap<(NodeId, Name), u8>);
 
 impl Failures {
     /// A session has come to its end, but either side may have refused documents.
-    pub(super) fn on_finished(&mut self, exchange: &Exchange) {
+    pub(in crate::replica) fn on_finished(&mut self, exchange: &Exchange) {
         if exchange.is_whole && exchange.is_taken_whole {
             self.0.remove(&(exchange.peer, exchange.collection.clone()));
         } else {
@@ -30,14 +30,19 @@ impl Failures {
     }
 
     /// A session is given up. A member that declines it at once may only be busy with others.
-    pub(super) fn on_given_up(&mut self, exchange: &Exchange) {
+    pub(in crate::replica) fn on_given_up(&mut self, exchange: &Exchange) {
         if !exchange.is_fresh || exchange.attempts > 1 {
             self.count(exchange, BROKEN);
         }
     }
 
+    /// A sweep has moved documents.
+    pub(in crate::replica) fn on_progress(&mut self, peer: NodeId, collection: &Name) {
+        self.0.remove(&(peer, collection.clone()));
+    }
+
     /// What has failed without a connection says nothing about the next one.
-    pub(super) fn on_link(&mut self, peer: NodeId) {
+    pub(in crate::replica) fn on_link(&mut self, peer: NodeId) {
         self.0.retain(|(member, _), _| *member != peer);
     }
 
@@ -49,7 +54,7 @@ impl Failures {
 
 impl Replica {
     /// A member with other collections has declined a session. If that repeats itself, it refuses the collection.
-    pub(super) fn note_declined(&mut self, id: SessionId, catalogue: u64) {
+    pub(in crate::replica) fn note_declined(&mut self, id: SessionId, catalogue: u64) {
         if let Some(exchange) =
             self.exchanges.get(&id).filter(|it| it.is_fresh && catalogue != self.catalogue)
         {

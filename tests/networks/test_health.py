@@ -181,7 +181,9 @@ def a_narrow_link_is_not_stalled(_: pathlib.Path) -> None:
         assert not has_reported_trouble(deployment)
 
 
-def stall_by_full_disk(deployment: Deployment, writer: Node, full: Node, path: str, statuses: tuple[int, ...], cause: str) -> None:
+def stall_by_full_disk(
+    deployment: Deployment, writer: Node, full: Node, path: str, statuses: tuple[int, ...], cause: str
+) -> None:
     """A node with a full disk stays connected, and takes nothing."""
     assert full.ask("POST", "faults", {"disk_full": True}).status == 200
     assert writer.ask("PUT", path, {}).status in statuses

@@ -149,7 +149,7 @@ def test_each_folder_for_a_machine_has_a_certificate_for_its_addresses():
 
 
 @pytest.mark.parametrize(
-    ("cluster", "formats"), [("compute", ["scheduler 9"]), ("documents", ["documents 7"]), ("cloud", ["access 2", "files 5"])]
+    ("cluster", "formats"), [("compute", ["scheduler 10"]), ("documents", ["documents 7"]), ("cloud", ["access 2", "files 5"])]
 )
 def test_a_new_cluster_has_the_latest_versions_although_a_member_never_starts(cluster, formats):
     seedbed("up", cluster, "--only", "--set=api_port=0")

@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::cloud::Client;
-use crate::fixture::{Fixture, within_showing};
+use crate::fixture::{Fixture, within, within_showing};
 
 const FILE: &str = "name = 'kv'\nnodes = 3\n[service.kv]\n[service.files]\n";
 const TOKEN: &str = "kv/token";
@@ -71,7 +71,9 @@ fn two_empty_voters_wait_for_the_third_and_no_version_goes_back() {
     let reason = "waits for n0, which may hold a log";
     for node in [1, 2] {
         fixture.unready(node, "kv", reason);
-        assert!(fixture.status(node).unwrap()["unready"].as_str().unwrap().contains(reason));
+        within("the reason in the status", || {
+            fixture.status(node)?["unready"].as_str()?.contains(reason).then_some(())
+        });
         within_showing("the reason in the log", || {
             let log = fixture.read(&format!("kv/n{node}/log"));
             if log.contains(reason) { Ok(()) } else { Err(log) }

@@ -604,11 +604,7 @@ impl ClusterProbe {
     fn compare(&mut self, hub: &Hub, now: Time, findings: &mut Findings) {
         if let Some(task) = self.acknowledged.filter(|task| !hub.has_accepted(*task)) {
             findings.violation("nothing-acknowledged-is-lost", now, || {
-                format!(
-                    "clients were told of task {}, and the hub knows of {} tasks",
-                    task.0,
-                    hub.submitted()
-                )
+                format!("clients were told of task {}, which the hub lacks", task.0)
             });
         }
         let differs =

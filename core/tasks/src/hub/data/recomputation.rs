@@ -7,6 +7,8 @@
 //! The hub knows who has which file. It does not know whether the data of an edge have reached the worker of a task in time, so
 //! it leaves such a task alone until that worker reports that it lacks them.
 
+use std::ops::Range;
+
 use seedbed_contract::Duration;
 use seedbed_contract::ordered::OrderedSet;
 
@@ -17,19 +19,43 @@ use crate::hub::state::Task;
 use crate::hub::{CopyId, Hub, State, TaskFailure, TaskId, TaskStage, Transition};
 
 /// The number of low bits in a recomputation's id that hold the id of its original task. The high bits count the hub's recomputations.
-pub(in crate::hub) const ORIGINAL_TASK_ID_BITS: u32 = 46;
-/// The count begins at 1 again after this value.
-const RECOMPUTATIONS_MAX: u64 = u64::MAX >> ORIGINAL_TASK_ID_BITS;
+const ORIGINAL_TASK_ID_BITS: u32 = 40;
+/// The same if the original was submitted after a restore. Such a recomputation also has [`OF_RESTORED_NUMBER`].
+const RESTORED_TASK_ID_BITS: u32 = 46;
+const OF_RESTORED_NUMBER: u64 = 1 << 63;
+/// The numbers of the tasks after a restore. They stay below 2^53, and the ids of recomputations leave them out.
+pub(in crate::hub) const RESTORED_NUMBERS: Range<u64> = 1 << 52..(1 << 52) + (1 << RESTORED_TASK_ID_BITS);
 const LOST_INPUT_REASON: &str = "its input was lost with the disks that held it";
 
 impl TaskId {
     /// The task that this one computes again, or else itself.
     pub(crate) const fn original(self) -> Self {
-        Self(self.0 & ((1 << ORIGINAL_TASK_ID_BITS) - 1))
+        if !self.is_recomputation() {
+            self
+        } else if self.0 & OF_RESTORED_NUMBER == 0 {
+            Self(self.0 % (1 << ORIGINAL_TASK_ID_BITS))
+        } else {
+            Self(RESTORED_NUMBERS.start + self.0 % (1 << RESTORED_TASK_ID_BITS))
+        }
     }
 
     pub(crate) const fn is_recomputation(self) -> bool {
-        self.0 >> ORIGINAL_TASK_ID_BITS > 0
+        self.0 >> ORIGINAL_TASK_ID_BITS > 0 && !self.is_restored_number()
+    }
+
+    const fn is_restored_number(self) -> bool {
+        RESTORED_NUMBERS.start <= self.0 && self.0 < RESTORED_NUMBERS.end
+    }
+
+    /// The id of the hub's recomputation with this count, from 1, if it repeats this task.
+    const fn recomputation(self, count: u64) -> Self {
+        if self.is_restored_number() {
+            return Self(
+                OF_RESTORED_NUMBER | count << RESTORED_TASK_ID_BITS | (self.0 - RESTORED_NUMBERS.start),
+            );
+        }
+        let id = count << ORIGINAL_TASK_ID_BITS | self.0;
+        Self(if id < RESTORED_NUMBERS.start { id } else { id + (1 << RESTORED_TASK_ID_BITS) })
     }
 }
 
@@ -163,7 +189,7 @@ impl Transition<'_> {
         let state = &mut *self.state;
         let losses = &mut state.catalogue.losses;
         losses.count += 1;
-        let id = TaskId(((losses.count - 1) % RECOMPUTATIONS_MAX + 1) << ORIGINAL_TASK_ID_BITS | of.0);
+        let id = of.recomputation(losses.count);
         losses.recomputations.insert(of, id);
 
         let original = &state.tasks[&of];
@@ -243,5 +269,21 @@ impl Transition<'_> {
             );
         }
         ends
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_recomputation_has_the_number_of_a_task() {
+        for task in [0, 7, RESTORED_NUMBERS.start, RESTORED_NUMBERS.end - 1].map(TaskId) {
+            assert!(!task.is_recomputation() && task.original() == task);
+            let ids: OrderedSet<TaskId> = (1..=5_000).map(|count| task.recomputation(count)).collect();
+            assert!(
+                ids.len() == 5_000 && ids.iter().all(|id| id.is_recomputation() && id.original() == task)
+            );
+        }
     }
 }

@@ -9,7 +9,7 @@ use seedbed_contract::Time;
 use serde::{Deserialize, Serialize};
 
 use super::{Alarm, State, Task};
-use crate::hub::data::recomputation::ORIGINAL_TASK_ID_BITS;
+use crate::hub::data::recomputation::RESTORED_NUMBERS;
 use crate::hub::lifecycle::absent_workers::ABSENCE_GRACE;
 use crate::hub::{Hub, TaskId, Transition};
 
@@ -20,7 +20,7 @@ const RAISED_INDEX_MIN: u64 = 1 << 40;
 /// So a number is used twice only if the hub has accepted over 10,000 tasks a second, on average, between two restores.
 const INDEXES_PER_TASK: u64 = 100;
 /// A wrong clock must leave room for further tasks.
-const FIRST_TASK_MAX: u64 = (1 << ORIGINAL_TASK_ID_BITS) - (1 << 40);
+const FIRST_TASK_MAX: u64 = RESTORED_NUMBERS.end - (1 << 40);
 
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(in crate::hub) struct Restores {
@@ -84,7 +84,8 @@ impl Hub {
 impl Transition<'_> {
     pub(in crate::hub) fn on_restored(&mut self, index: u64) {
         let state = &mut *self.state;
-        let first = (index / INDEXES_PER_TASK).min(FIRST_TASK_MAX).max(state.next_task);
+        let first =
+            (RESTORED_NUMBERS.start + index / INDEXES_PER_TASK).min(FIRST_TASK_MAX).max(state.next_task);
         state.restores.skipped.push(state.next_task..first);
         state.next_task = first;
         let is_ready_program = |task: &Task| task.stage.is_ready() && task.spec.call.is_program();

@@ -100,8 +100,10 @@ fn a_suspended_run_continues_and_has_used_none_of_its_time() {
 
 #[test]
 fn a_suspended_run_is_killed_without_waking_and_then_cleaned_up() {
-    let bench =
-        Bench::of_script(SCRIPT, "grace = '1h'\ncleanup = ['/bin/sh', '-c', 'echo cleaned >$OUT/cleaned']");
+    let bench = Bench::of_script(
+        SCRIPT,
+        "grace = '10min'\ncleanup = ['/bin/sh', '-c', 'echo cleaned >$OUT/cleaned']",
+    );
     bench.after_suspension(|permit| permit.is_cancelled.store(true, Ordering::Relaxed));
     assert_eq!((bench.dead(), bench.read("cleaned")), (2, "cleaned\n".into()));
     assert!(!bench.scratch.path().join("warned").exists());

@@ -130,7 +130,7 @@ fn after_a_restore_numbers_jump_and_programs_wait_for_forgotten_runs() {
     bench.assert_second_run_begins_after(WAIT);
     assert!(bench.is_permitted(1, 0));
     bench.array(1, 0);
-    assert_eq!((bench.hub.submitted(), bench.hub.next_task()), (3, TaskId(18_000_000_000_001)));
+    assert_eq!((bench.hub.submitted(), bench.hub.next_task()), (3, TaskId((1 << 52) + 18_000_000_000_001)));
     assert_eq!(bench.reloaded().state(), bench.hub.state());
 }
 

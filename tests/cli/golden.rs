@@ -31,13 +31,13 @@ const GOLDEN: [(&str, &[&str]); 12] = [
     (
         "scheduler",
         &[
-            "ca6a7e360828d63b",
-            "d940731074a4ff72",
+            "0b54fca8963ec06b",
+            "fe23c67e01122607",
             "9a3c2ec4dfbd63e9",
             "ad5007deea2b63da",
-            "b2fb8e89168c4414",
-            "d67dc94d220b666e",
-            "31a30e78a3735dd8",
+            "a7f7b95665ce549c",
+            "aa4adbd446ea9785",
+            "d196dac8ea56a32c",
         ],
     ),
 ];

@@ -92,6 +92,11 @@ struct Offered {
 }
 
 impl Inventory {
+    /// When the node has last given a receipt for a chunk that it holds, in this life.
+    pub(crate) fn promised_at(&self, id: BlobId) -> Option<Time> {
+        self.chunks.get(&id).map(|held| held.promised).filter(|at| *at != Time::ZERO)
+    }
+
     pub(crate) fn has(&self, id: BlobId) -> bool {
         self.chunks.contains_key(&id)
     }

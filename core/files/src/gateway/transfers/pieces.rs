@@ -115,10 +115,12 @@ impl Files {
             // The disk answers. Further pieces would look like progress, even if it hangs.
             return;
         }
-        if piece.offset > 0
-            && self.transfers.partial.advanced_at(piece.id).is_none()
-            && self.inventory.has(piece.id)
-        {
+        // An older copy may have rotted. It gets a receipt only from `store`, which checks it.
+        let has_fresh_receipt = self
+            .inventory
+            .promised_at(piece.id)
+            .is_some_and(|at| cx.now.since(at) < self.config.parameters.grace());
+        if piece.offset > 0 && has_fresh_receipt && self.transfers.partial.advanced_at(piece.id).is_none() {
             // The last piece comes again, because the receipt was lost.
             return self.renew_receipt(from, piece.id, cx);
         }

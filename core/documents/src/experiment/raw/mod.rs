@@ -9,7 +9,7 @@ use std::sync::Arc;
 use seedbed_contract::frame::HEADER_SIZE;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::raw::{Cell, RawTable, RawWriter, Rows};
-use seedbed_contract::{CommandId, Json, NodeId, Observation, RunEvent, Time, View};
+use seedbed_contract::{CommandId, Json, NodeId, Observation, RunEvent, Time, View, Wire};
 use serde_json::Value;
 
 use self::reads::{ANSWERS, Hashes, READS, write_answer, write_reads};
@@ -73,6 +73,8 @@ struct StoreCopy {
 struct OpenCommand {
     command: Command,
     began: Time,
+    /// What a read of one copy has found. The store may change before the reply leaves.
+    read: Option<DocumentState>,
     /// Only its reply tells the stamp of a write, so the states that may have it are kept until then.
     states: OrderedMap<(NodeId, DocumentId), Vec<(Moment, DocumentState)>>,
 }
@@ -114,14 +116,24 @@ impl RawWriter<Replica> for ReplicaTables {
         }
         match *what {
             Observation::Command { node, id, command } => {
+                let read = match (command, view.state(node)) {
+                    (Command::GetDocument { collection, id }, Some(replica)) => replica
+                        .readable_store()
+                        .ok()
+                        .and_then(|store| store.state(collection.as_str(), *id))
+                        .cloned(),
+                    _ => None,
+                };
                 let command = command.without_copies().clone();
-                self.commands
-                    .insert((node, id), OpenCommand { command, began: now.at, states: OrderedMap::new() });
+                self.commands.insert(
+                    (node, id),
+                    OpenCommand { command, began: now.at, read, states: OrderedMap::new() },
+                );
             }
             Observation::Reply { node, id, reply } => {
                 let reply = reply.of_coordinator();
                 if let Some(open) = self.commands.remove(&(node, id)) {
-                    write_reads(now, node, id, &open, reply, &self.hashes, rows);
+                    write_reads(now, node, id, &open, reply, &mut self.hashes, rows);
                     write_refusal(now, node, reply, rows);
                     self.write_acknowledged(node, &open, reply, view, rows);
                 }
@@ -170,7 +182,7 @@ impl RawWriter<Replica> for ReplicaTables {
                     request,
                     command.without_copies(),
                     reply.of_coordinator(),
-                    &self.hashes,
+                    &mut self.hashes,
                     rows,
                 );
             }
@@ -218,7 +230,7 @@ impl ReplicaTables {
                 continue;
             }
             write_state(now, node, &key, Some(&state), rows);
-            self.hashes.note(&state);
+            self.hashes.note(node, &state);
             for open in self.commands.values_mut().filter(|open| may_write(&open.command, &key)) {
                 open.states.entry((node, id)).or_default().push((now, state.clone()));
             }
@@ -499,6 +511,7 @@ fn write_transfer(now: Moment, from: NodeId, to: NodeId, message: &Message, rows
     let (kind, bytes) = match message {
         Message::Open { body, .. } => ("open", HEADER_SIZE + body.len()),
         Message::Step { body, .. } => ("step", HEADER_SIZE + body.len()),
+        Message::Sweep { .. } | Message::Swept { .. } => ("sweep", HEADER_SIZE + message.size() as usize),
         Message::Documents { documents, .. } => {
             ("documents", documents.iter().map(|(_, state)| state.as_bytes().len()).sum())
         }

@@ -13,17 +13,41 @@ pub(super) const READS: RawTable =
 pub(super) const ANSWERS: RawTable =
     table!("answers": "request" "collection" "document" "kind" "write" "version");
 
-/// The hash of the latest state with each tag. The tables name states by their hashes, which also differ in what they have seen.
+/// Finds the hashes by which the tables name states. A reply has only a tag, which states share if they differ only in what they have seen.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Hashes(OrderedMap<Version, Version>);
+pub(super) struct Hashes {
+    /// For each node and tag, the hash of the latest state.
+    stored: OrderedMap<(NodeId, Version), Version>,
+    /// The same for the latest reply.
+    shown: OrderedMap<(NodeId, Version), Version>,
+    /// The tag and the hash in the reply to each read of one document, until its request ends.
+    replies: OrderedMap<CommandId, (Version, Version)>,
+}
 
 impl Hashes {
-    pub(super) fn note(&mut self, state: &DocumentState) {
-        self.0.insert(Version(state.tag()), Version(state.hash()));
+    pub(super) fn note(&mut self, node: NodeId, state: &DocumentState) {
+        self.stored.insert((node, Version(state.tag())), Version(state.hash()));
     }
 
-    fn of(&self, found: &DocumentView) -> String {
-        self.0.get(&found.version).unwrap_or(&found.version).to_string()
+    fn of_reply(&mut self, node: NodeId, number: CommandId, open: &OpenCommand, tag: Version) -> Version {
+        let read =
+            open.read.as_ref().filter(|state| state.has_version(&tag.0)).map(|state| Version(state.hash()));
+        let hash = read.or_else(|| self.stored.get(&(node, tag)).copied()).unwrap_or(tag);
+        if matches!(open.command, Command::GetDocument { .. }) {
+            self.shown.insert((node, tag), hash);
+            self.replies.insert(number, (tag, hash));
+        }
+        hash
+    }
+
+    /// If the client has retried, the reply went to another command than the request's.
+    fn of_answer(&mut self, request: &Request, tag: Version) -> Version {
+        let own = self.replies.remove(&request.id).filter(|(other, _)| *other == tag).map(|(_, hash)| hash);
+        let of_any_node = || self.shown.iter().find(|((_, other), _)| *other == tag).map(|(_, hash)| hash);
+        own.or_else(|| {
+            request.node.and_then(|node| self.shown.get(&(node, tag))).or_else(of_any_node).copied()
+        })
+        .unwrap_or(tag)
     }
 }
 
@@ -34,13 +58,13 @@ pub(super) fn write_reads(
     number: CommandId,
     open: &OpenCommand,
     reply: &Reply,
-    hashes: &Hashes,
+    hashes: &mut Hashes,
     rows: &mut dyn Rows,
 ) {
     let mut write = |collection: &Name, id: DocumentId, found: Option<&DocumentView>| {
         let is_single = matches!(open.command, Command::GetDocument { .. });
         let stamp = found.map(|found| stamp_text(found.stamp));
-        let version = found.map(|found| hashes.of(found));
+        let version = found.map(|found| hashes.of_reply(node, number, open, found.version).to_string());
         let id = id.to_string();
         let cells = [
             collection.as_str().into(),
@@ -73,7 +97,7 @@ pub(super) fn write_answer(
     request: &Request,
     command: &Command,
     reply: &Reply,
-    hashes: &Hashes,
+    hashes: &mut Hashes,
     rows: &mut dyn Rows,
 ) {
     if request.outcome != RequestOutcome::Succeeded {
@@ -94,7 +118,13 @@ pub(super) fn write_answer(
         };
     match (command, reply) {
         (Command::GetDocument { collection, id }, Reply::Document(found)) => {
-            write(collection, id, "read", Some(found.stamp), Some(hashes.of(found)));
+            write(
+                collection,
+                id,
+                "read",
+                Some(found.stamp),
+                Some(hashes.of_answer(request, found.version).to_string()),
+            );
         }
         (Command::GetDocument { collection, id }, Reply::Refused(Refusal::NoSuchDocument)) => {
             write(collection, id, "read", None, None);

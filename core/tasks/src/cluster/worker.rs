@@ -103,6 +103,9 @@ pub struct Worker {
     /// With `any_hub`: the nodes of the cluster, if the driver has named them.
     #[serde(skip)]
     pub(super) nodes: Option<Arc<[NodeId]>>,
+    /// For the probe: whether it has taken a copy under a version without terms and permits.
+    #[serde(skip)]
+    pub(crate) has_worked_before_upgrade: bool,
     /// Whether its own node is a hub.
     #[serde(skip)]
     pub(super) is_inside_hub: bool,
@@ -153,6 +156,7 @@ impl Worker {
             modules: OrderedMap::new(),
             has: OrderedSet::new(),
             nodes: None,
+            has_worked_before_upgrade: false,
             is_inside_hub: false,
             drain: None,
         }
@@ -471,6 +475,7 @@ impl Worker {
         if self.is_draining() {
             return;
         }
+        self.has_worked_before_upgrade |= !self.needs_permits(cx);
         let mut unconfirmed = Vec::new();
         for assignment in assignments {
             let copy = assignment.copy;

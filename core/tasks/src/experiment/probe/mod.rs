@@ -80,6 +80,7 @@ pub struct ClusterProbe {
     failures: Failures,
     overlaps: Overlaps,
     starts: Starts,
+    judges_earlier_versions: bool,
     round_trips: RoundTrips,
     heartbeat_waits: HeartbeatWaits,
     /// The copies that join the line of their worker, each with its task and the time at which it was first sent.
@@ -130,6 +131,7 @@ impl Probe<Cluster> for ClusterProbe {
             failures: Failures::default(),
             overlaps: Overlaps::default(),
             starts: Starts::default(),
+            judges_earlier_versions: false,
             round_trips: RoundTrips::default(),
             heartbeat_waits: HeartbeatWaits::default(),
             lined_up: OrderedMap::new(),
@@ -151,7 +153,17 @@ impl Probe<Cluster> for ClusterProbe {
         match what {
             Observation::Sent { from, to, message } => self.sent(from, to, message, view, findings),
             Observation::Notice { node, notice: &Notice::Began { copy } } => {
-                if self.starts.note(node, copy) && !self.starts.may_hubs_have_forgotten(&self.config) {
+                // A hunt simulates upgrades, and must not report the known faults of earlier releases.
+                let worker = view.state(node).and_then(Cluster::worker);
+                let is_earlier =
+                    !self.judges_earlier_versions && worker.is_some_and(|it| it.has_worked_before_upgrade);
+                if is_earlier && worker.is_some_and(|it| it.permitted_until(copy).is_none()) {
+                    self.overlaps.forget(copy);
+                }
+                if self.starts.note(node, copy)
+                    && !is_earlier
+                    && !self.starts.may_hubs_have_forgotten(&self.config)
+                {
                     findings.violation("no-double-assignment", view.now(), || {
                         format!("{node} begins copy {}, which it has begun or reported before", copy.0)
                     });
@@ -315,6 +327,12 @@ impl Probe<Cluster> for ClusterProbe {
 }
 
 impl ClusterProbe {
+    /// Also judges what workers do before version 10, to show that the checks can fail.
+    #[doc(hidden)]
+    pub const fn judge_earlier_versions(&mut self) {
+        self.judges_earlier_versions = true;
+    }
+
     /// A worker draws its cores in its first step, and a hub may begin or cease to compute in any step.
     fn stepped(&mut self, node: NodeId, view: WorldView<'_>, findings: &mut Findings) {
         if !self.overlaps.is_empty() {

@@ -119,6 +119,11 @@ impl Overlaps {
         }
     }
 
+    /// Leaves a run unjudged.
+    pub(in crate::experiment::probe) fn forget(&mut self, copy: CopyId) {
+        self.runs.remove(&copy);
+    }
+
     pub(in crate::experiment::probe) fn task_ended(&mut self, task: TaskId) {
         self.runs.retain(|_, run| run.task != task || run.state == RunState::Running);
     }

@@ -36,7 +36,7 @@ LOAD_PAUSE = 0.1
 # So many long entries usually lead to a checkpoint. Documents have no log.
 FILLERS = {"kv": 100, "files": 100, "tasks": 60, "documents": 0}
 # What hubs decide by once all nodes are upgraded.
-LATEST_DECISIONS = 10
+LATEST_DECISIONS = 11
 PATIENT_LOG = ("heartbeat=500ms", "timeout_min=2s", "timeout_max=3s")
 
 

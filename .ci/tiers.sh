@@ -26,7 +26,9 @@ read_left_out() {
 # tiered_cargo_test ARGUMENT...
 tiered_cargo_test() {
     read_left_out
-    cargo test "$@" -- --exact "${left_out[@]/#/--skip=}"
+    # A test program that hangs fails by its name, before the whole run is out of time.
+    cargo test --config 'target."cfg(all())".runner = ["timeout", "--foreground", "--verbose", "30m"]' \
+        "$@" -- --exact "${left_out[@]/#/--skip=}"
 }
 
 # tiered_pytest ARGUMENT...

@@ -7,7 +7,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -160,7 +160,11 @@ impl Launch<'_> {
             thread::sleep(LOOK);
             permit.renew();
         }
-        let mut program = Program(start_with_huge_pages(&mut command).map_err(not_started)?);
+        let child = match &permit {
+            Some(permit) => start_under_permit(&mut command, permit, guardian.group(), job),
+            None => start_with_huge_pages(&mut command),
+        };
+        let mut program = Program(child.map_err(not_started)?);
         if let Some(permit) = permit.as_ref().filter(|permit| permit.has_ended()) {
             // The node was frozen during the start, so the watchdog has missed this process.
             permit.kill_run();
@@ -253,6 +257,31 @@ impl<'a> RunTime<'a> {
             self.permit.inspect(|permit| permit.renew());
         }
     }
+}
+
+/// Starts a process, and renews its permit meanwhile.
+///
+/// A start returns only after `exec`. If the watchdog suspends the process before that, only a renewal or SIGKILL ends the wait.
+fn start_under_permit(
+    command: &mut Command,
+    permit: &Permit<'_>,
+    group: Pid,
+    job: &dyn Store,
+) -> io::Result<Child> {
+    thread::scope(|scope| {
+        let (tell, started) = channel();
+        thread::Builder::new()
+            .spawn_scoped(scope, move || drop(tell.send(start_with_huge_pages(command))))?;
+        loop {
+            match started.recv_timeout(LOOK) {
+                Err(RecvTimeoutError::Timeout) if job.is_cancelled() && permit.has_ended() => {
+                    let _ = kill_process_group(group, Signal::KILL);
+                }
+                Err(RecvTimeoutError::Timeout) => permit.renew(),
+                child => return child.map_err(io::Error::other)?,
+            }
+        }
+    })
 }
 
 /// Starts a process that may use transparent huge pages. A node turns them off for itself, and its children inherit that.

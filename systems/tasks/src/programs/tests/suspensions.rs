@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration as Span, Instant};
 
+use rustix::process::Signal;
 use seedbed_transport::clock::since_boot;
 
 use super::*;
@@ -41,6 +42,15 @@ impl Permitted {
     }
 }
 
+/// Cancels the run when its test fails. Otherwise, the test would wait for ever for a run that stays suspended.
+struct CancelAtEnd<'a>(&'a Permitted);
+
+impl Drop for CancelAtEnd<'_> {
+    fn drop(&mut self) {
+        self.0.is_cancelled.store(true, Ordering::Relaxed);
+    }
+}
+
 fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
     let end = Instant::now() + Span::from_secs(60);
     while !holds() {
@@ -51,10 +61,12 @@ fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
 
 impl Bench {
     fn is_suspended(&self) -> bool {
-        // A shell that has just forked waits for its stopped child, and stops only afterwards.
+        // A shell that has just forked waits for its stopped child, and stops only afterwards. SIGCHLD may be pending, too.
         let is_stopped = |pid| {
             let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
-            status.contains("T (stopped)") || status.contains("ShdPnd:\t0000000000040000")
+            let pending = status.lines().find_map(|line| line.strip_prefix("ShdPnd:\t")).unwrap();
+            let stop_bit = 1 << (Signal::STOP.as_raw() - 1);
+            status.contains("T (stopped)") || u64::from_str_radix(pending, 16).unwrap() & stop_bit != 0
         };
         self.read("pids").lines().all(is_stopped)
     }
@@ -68,6 +80,7 @@ impl Bench {
             work: Duration::ZERO,
         };
         thread::scope(|scope| {
+            let _cancel = CancelAtEnd(&permit);
             let run = scope.spawn(|| self.programs.run(&job, &call, &permit));
             wait_until("it is watched", || !self.files("permits").is_empty());
             assert_eq!(self.read("pids"), "", "it has started without a permit");
@@ -84,10 +97,10 @@ impl Bench {
 
 #[test]
 fn a_suspended_run_continues_and_has_used_none_of_its_time() {
-    let bench = Bench::of_script(SCRIPT, "time = '5s'");
+    let bench = Bench::of_script(SCRIPT, "time = '10s'");
     let outcome = bench.after_suspension(|permit| {
         fs::write(bench.scratch.path().join("open"), "").unwrap();
-        thread::sleep(Span::from_secs(5));
+        thread::sleep(Span::from_secs(10));
         assert!(bench.is_suspended());
         wait_until("it has ended", || {
             permit.renew();

@@ -279,3 +279,21 @@ fn a_hunt_does_not_blame_a_log_for_its_only_disk_but_a_scenario_may() {
     let erased = fixture.seedbed(["hunt", "erased.toml", "--runs", "4", "--seed", SEED, "--no-shrink"]);
     assert_eq!(erased.code, 1, "{erased:?}");
 }
+
+/// The same without clients, so that node 2 commits the last change without any event.
+const SHRINKING_IN_SILENCE: &str = r#"
+protocol = "files"
+run = { duration = "6s", heal = "20s" }
+cluster.nodes = 3
+hunt.faults = ["lost-disk"]
+command = [{ at = "500ms", to = 2, what.Log.Members.Remove = 0 }, { at = "1s", to = 2, what.Log.Members.Remove = 1 }]
+check = [{ eventually = "has-leader" }, { eventually = "caught-up" }]
+"#;
+
+#[test]
+fn a_hunt_knows_the_only_disk_of_an_idle_log() {
+    let fixture = Fixture::new("claims-idle-copy");
+    fixture.write("hunted.toml", SHRINKING_IN_SILENCE);
+    let hunted = fixture.seedbed(["hunt", "hunted.toml", "--runs", "120", "--seed", "2", "--no-shrink"]);
+    assert_eq!(hunted.code, 0, "{hunted:?}");
+}

@@ -15,8 +15,10 @@ use super::members::Membership;
 #[derive(Clone, Debug)]
 pub(super) struct DiskLosses {
     disks: Vec<DurableState>,
-    /// The members of the latest leader.
+    /// The committed members of the latest leader.
     members: Membership,
+    /// Those of the latest leader's last change, which count from its entry on, and so before they are committed.
+    proposed_members: Membership,
     /// The initial members, the only ones that a node with an empty disk knows.
     founders: Membership,
     /// The nodes that have lost data, and have not stored as much again.
@@ -61,6 +63,7 @@ impl DiskLosses {
         Self {
             disks,
             founders: members.clone(),
+            proposed_members: members.clone(),
             members,
             unrepaired: OrderedMap::new(),
             is_forked: false,
@@ -82,8 +85,10 @@ impl DiskLosses {
     }
 
     /// Whether this node commits entries by itself, so that no other disk need have them.
+    ///
+    /// The only voter sends nothing when it commits, so the probe may never see the commit of the change that has left it alone.
     pub(super) fn is_only_voter(&self, node: NodeId) -> bool {
-        self.members.electorate().ids() == [node]
+        [&self.members, &self.proposed_members].iter().any(|members| members.electorate().ids() == [node])
     }
 
     pub(super) fn any_voter_stores_index(&self, index: u64) -> bool {
@@ -95,9 +100,12 @@ impl DiskLosses {
         self.unrepaired.contains_key(&node)
     }
 
-    pub(super) fn set_members(&mut self, members: &Membership) {
-        if self.members != *members {
-            self.members = members.clone();
+    pub(super) fn set_members(&mut self, committed: &Membership, proposed: &Membership) {
+        if self.members != *committed {
+            self.members = committed.clone();
+        }
+        if self.proposed_members != *proposed {
+            self.proposed_members = proposed.clone();
         }
     }
 

@@ -46,8 +46,7 @@ impl Bench {
             seedbed_sim::CpuModel { cores, ..seedbed_sim::CpuModel::default() }
         };
         let setup = Setup { cpus: (0..setup.nodes).map(cpu).collect(), ..setup };
-        let mut probe = ClusterProbe::new(&config, setup.nodes);
-        probe.judge_earlier_versions();
+        let probe = ClusterProbe::new(&config, setup.nodes);
         let mut world = World::new(config, setup, JobRunner::registered());
         let mut eyes = Eyes { probe, findings: Findings::default(), replies: Vec::new() };
         if version < Cluster::VERSION {

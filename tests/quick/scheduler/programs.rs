@@ -10,6 +10,12 @@ use crate::bench::Bench;
 use crate::ground::{cut, ms, secs, setup};
 
 fn farm(version: u16, replicas: u32, workers: u32, seed: u64) -> Bench {
+    let mut bench = farm_before_upgrade(version, replicas, workers, seed);
+    bench.eyes.probe.judge_earlier_versions();
+    bench
+}
+
+fn farm_before_upgrade(version: u16, replicas: u32, workers: u32, seed: u64) -> Bench {
     let parameters = Parameters {
         hub: hub::Parameters { silence: secs(5), ..hub::Parameters::default() },
         worker: vec![WorkerSpec { tags: vec!["program:p".into()], ..WorkerSpec::default() }],
@@ -37,14 +43,28 @@ impl Bench {
         [1, 2].into_iter().find(|node| worker(node).is_some_and(|it| it.running() == 1)).unwrap()
     }
 
+    fn is_judged(&self, check: &str) -> bool {
+        self.eyes.probe.not_judged(check, &self.world).is_none()
+    }
+
+    /// Cuts the worker of a long run off until another has replaced it.
+    fn lose_busy_worker(&mut self) {
+        self.ask(program(200_000), ms(1), 1);
+        self.run_for(secs(1));
+        let busy = self.busy_worker();
+        self.act(cut(1, &[0], &[busy]));
+        self.act(cut(2, &[busy], &[0]));
+        self.run_for(secs(60));
+        assert!(self.settle(secs(300)));
+    }
+
     fn begun_runs(&self) -> u64 {
         self.eyes.probe.cases("one-run-at-a-time").unwrap()
     }
 }
 
-/// The leader is paused between an entry and its commit, and continues after two elections. Returns the violated checks.
-fn after_a_paused_leader(version: u16, seed: u64) -> Vec<String> {
-    let mut bench = farm(version, 3, 1, seed);
+/// The leader is paused between an entry and its commit, and continues after two elections.
+fn after_a_paused_leader(mut bench: Bench, seed: u64) -> Bench {
     let first = NodeId(bench.leader(ms(0)));
     bench.ask(program(200), ms(1), 1);
     bench.run_for(Duration::from_micros(500 + 100 * (seed % 25)));
@@ -62,12 +82,19 @@ fn after_a_paused_leader(version: u16, seed: u64) -> Vec<String> {
     bench.act(Action::Resume { node: first });
     bench.run_for(secs(2));
     assert!(bench.settle(secs(60)));
+    bench
+}
+
+fn violated_checks(bench: Bench) -> Vec<String> {
     bench.finish().violations.into_iter().map(|violation| violation.check.to_string()).collect()
 }
 
 #[test]
 fn a_replaced_hub_starts_no_finished_program() {
-    let found = |version| (0..60).flat_map(|seed| after_a_paused_leader(version, seed)).collect::<Vec<_>>();
+    let found = |version| {
+        let benches = (0..60).map(|seed| after_a_paused_leader(farm(version, 3, 1, seed), seed));
+        benches.flat_map(violated_checks).collect::<Vec<_>>()
+    };
     assert!(found(9).iter().any(|check| check == "no-double-assignment"));
     assert_eq!(found(Cluster::VERSION), Vec::<String>::new());
 }
@@ -76,14 +103,23 @@ fn a_replaced_hub_starts_no_finished_program() {
 fn a_run_has_no_permit_left_when_another_replaces_it() {
     for (version, is_safe) in [(9, false), (Cluster::VERSION, true)] {
         let mut bench = farm(version, 1, 2, 0);
-        bench.ask(program(200_000), ms(1), 1);
-        bench.run_for(secs(1));
-        let busy = bench.busy_worker();
-        bench.act(cut(1, &[0], &[busy]));
-        bench.act(cut(2, &[busy], &[0]));
-        bench.run_for(secs(60));
-        assert!(bench.settle(secs(300)));
+        bench.lose_busy_worker();
         assert_eq!((bench.begun_runs(), bench.has_one_run_at_a_time()), (2, is_safe));
+    }
+}
+
+#[test]
+fn a_fault_from_before_an_upgrade_is_neither_a_violation_nor_has_its_check_held() {
+    for (version, is_judged) in [(9, false), (Cluster::VERSION, true)] {
+        let mut bench = farm_before_upgrade(version, 1, 2, 0);
+        bench.lose_busy_worker();
+        assert_eq!((bench.has_one_run_at_a_time(), bench.is_judged("one-run-at-a-time")), (true, is_judged));
+    }
+    for seed in 0..60 {
+        let has_second_start = !violated_checks(after_a_paused_leader(farm(9, 3, 1, seed), seed)).is_empty();
+        let bench = after_a_paused_leader(farm_before_upgrade(9, 3, 1, seed), seed);
+        assert_eq!(bench.is_judged("no-double-assignment"), !has_second_start, "seed {seed}");
+        assert_eq!(violated_checks(bench), Vec::<String>::new());
     }
 }
 

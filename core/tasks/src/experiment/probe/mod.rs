@@ -153,22 +153,7 @@ impl Probe<Cluster> for ClusterProbe {
         match what {
             Observation::Sent { from, to, message } => self.sent(from, to, message, view, findings),
             Observation::Notice { node, notice: &Notice::Began { copy } } => {
-                // A hunt simulates upgrades, and must not report the known faults of earlier releases.
-                let worker = view.state(node).and_then(Cluster::worker);
-                let is_earlier =
-                    !self.judges_earlier_versions && worker.is_some_and(|it| it.has_worked_before_upgrade);
-                if is_earlier && worker.is_some_and(|it| it.permitted_until(copy).is_none()) {
-                    self.overlaps.forget(copy);
-                }
-                if self.starts.note(node, copy)
-                    && !is_earlier
-                    && !self.starts.may_hubs_have_forgotten(&self.config)
-                {
-                    findings.violation("no-double-assignment", view.now(), || {
-                        format!("{node} begins copy {}, which it has begun or reported before", copy.0)
-                    });
-                }
-                self.overlaps.began(copy, view);
+                self.check_start(node, copy, view, findings);
                 self.round_trips.began(node, copy, view.now());
                 if let Some((task, sent)) = self.lined_up.remove(&(node, copy)) {
                     let in_line =
@@ -246,7 +231,9 @@ impl Probe<Cluster> for ClusterProbe {
     fn not_judged(&self, check: &str, _: WorldView<'_>) -> Option<String> {
         let lacking = self.own_cases(check).filter(|cases| cases.count == 0).map(|cases| cases.if_none);
         let of_log = if matches!(check, "all-done" | "all-validated") { "has-leader" } else { check };
-        let reason = self.unjudged.get(check).copied().or(lacking);
+        let excused = (check == ONE_RUN_AT_A_TIME && self.overlaps.has_excused_fault)
+            .then_some("a run from before the upgrade has overlapped another, or was stopped");
+        let reason = self.unjudged.get(check).copied().or(excused).or(lacking);
         self.log.not_judged(of_log).or_else(|| reason.map(String::from))
     }
 
@@ -331,6 +318,33 @@ impl ClusterProbe {
     #[doc(hidden)]
     pub const fn judge_earlier_versions(&mut self) {
         self.judges_earlier_versions = true;
+    }
+
+    /// Checks a copy that a worker begins against its earlier starts, and against the other runs of its task.
+    fn check_start(&mut self, node: NodeId, copy: CopyId, view: WorldView<'_>, findings: &mut Findings) {
+        // A hunt simulates upgrades, and must not report the known faults of earlier releases.
+        let worker = view.state(node).and_then(Cluster::worker);
+        let upgraded = worker.filter(|it| it.has_worked_before_upgrade && !self.judges_earlier_versions);
+        if upgraded.is_some_and(|it| it.permitted_until(copy).is_none()) {
+            self.overlaps.excuse(copy);
+        }
+        self.overlaps.began(copy, view);
+
+        let is_second_start = self.starts.note(node, copy);
+        if !is_second_start {
+            return;
+        }
+        if upgraded.is_some() {
+            let reason = "a copy has begun twice on a worker that had worked before the upgrade";
+            self.unjudged.insert("no-double-assignment", reason);
+        } else if self.starts.may_hubs_have_forgotten(&self.config) {
+            let reason = "a copy has begun twice after the hubs may have lost their log";
+            self.unjudged.insert("no-double-assignment", reason);
+        } else {
+            findings.violation("no-double-assignment", view.now(), || {
+                format!("{node} begins copy {}, which it has begun or reported before", copy.0)
+            });
+        }
     }
 
     /// A worker draws its cores in its first step, and a hub may begin or cease to compute in any step.

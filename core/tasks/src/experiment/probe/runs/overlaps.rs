@@ -19,6 +19,8 @@ pub(in crate::experiment::probe) struct Overlaps {
     pub(in crate::experiment::probe) begun: u64,
     /// Describes the first fault.
     pub(in crate::experiment::probe) found: Option<String>,
+    /// Whether an excused run had a part in a fault, which leaves the condition unjudged.
+    pub(in crate::experiment::probe) has_excused_fault: bool,
     /// Whether the scenario names the condition.
     pub(in crate::experiment::probe) is_asked: bool,
 }
@@ -30,6 +32,8 @@ struct Run {
     state: RunState,
     /// The end of its latest permit, by its worker's clock.
     permitted_until: Option<Time>,
+    /// Whether it has begun under a version without permits.
+    is_excused: bool,
 }
 
 impl Run {
@@ -61,7 +65,7 @@ impl Overlaps {
                     .is_some_and(|capacity| !capacity.is_idempotent(it.spec.needs.program()))
         });
         if is_single {
-            let run = Run { task, node: to, state: RunState::Sent, permitted_until: None };
+            let run = Run { task, node: to, state: RunState::Sent, permitted_until: None, is_excused: false };
             self.runs.insert(assigned.copy, run);
         }
     }
@@ -86,8 +90,12 @@ impl Overlaps {
             run.permitted_until = worker.permitted_until(*copy).or(run.permitted_until);
         }
         for (copy, run) in self.runs.iter().filter(|(_, run)| is_running_here(run) && run.holds_task(view)) {
-            let mut others = self.runs.iter().filter(|(other, it)| *other != copy && it.task == run.task);
-            if let Some((_, twin)) = others.find(|(_, it)| it.holds_task(view)) {
+            let others = self.runs.iter().filter(|(other, it)| *other != copy && it.task == run.task);
+            for (_, twin) in others.filter(|(_, it)| it.holds_task(view)) {
+                if run.is_excused || twin.is_excused {
+                    self.has_excused_fault = true;
+                    continue;
+                }
                 let (task, first) = (run.task.0, twin.node);
                 self.found.get_or_insert_with(|| {
                     format!("{node} runs task {task}, which {first} runs or has completed")
@@ -107,6 +115,10 @@ impl Overlaps {
         let stage = hub.and_then(|hub| hub.stage(run.task));
         match (how, stage) {
             (How::Stopped, Some(stage)) if stage != TaskStage::Cancelled && run.holds_task(view) => {
+                if run.is_excused {
+                    self.has_excused_fault = true;
+                    return;
+                }
                 let task = run.task.0;
                 let node = run.node;
                 self.found
@@ -119,9 +131,10 @@ impl Overlaps {
         }
     }
 
-    /// Leaves a run unjudged.
-    pub(in crate::experiment::probe) fn forget(&mut self, copy: CopyId) {
-        self.runs.remove(&copy);
+    pub(in crate::experiment::probe) fn excuse(&mut self, copy: CopyId) {
+        if let Some(run) = self.runs.get_mut(&copy) {
+            run.is_excused = true;
+        }
     }
 
     pub(in crate::experiment::probe) fn task_ended(&mut self, task: TaskId) {

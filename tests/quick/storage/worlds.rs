@@ -4,11 +4,12 @@ use std::collections::VecDeque;
 
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::{
-    BlobId, BlobState, CommandId, Context, Dice, Duration, Effect, Input, Keys, Life, NodeId, Probe,
+    Blob, BlobId, BlobState, CommandId, Context, Dice, Duration, Effect, Input, Keys, Life, NodeId, Probe,
     Protocol, Subject, View,
 };
 use seedbed_core_files::{
-    Answer, Assignment, Command, Entry, FileError, Files, FilesProbe, Message, Parameters, Query, Reply,
+    Answer, Assignment, Command, Entry, FileError, Files, FilesProbe, Message, Parameters, Piece, Query,
+    Reply,
 };
 use seedbed_core_log::{EmbedsLog, Refusal};
 use seedbed_sim::distribution::Distribution;
@@ -206,6 +207,27 @@ fn an_upload_replaces_the_rotten_copies_of_a_shared_chunk() {
     ));
     assert_eq!(copies(&store, BlobState::Intact), 3);
     assert!(matches!(store.ask(Command::Download("a".into()), 1), Some(Reply::Downloaded(1, _))));
+}
+
+#[test]
+fn a_last_piece_renews_a_fresh_receipt_but_none_for_an_old_copy() {
+    let mut store = Store::with_policies(100_000, &[deduplication("none")]);
+    let id = store.first_chunk("a");
+    let holder = (0..3).map(NodeId).find(|node| View::blob(&store.world, *node, id).is_some()).unwrap();
+    let gives_receipt = |store: &Store| {
+        let mut node = View::state(&store.world, holder).unwrap().clone();
+        let (keys, now, mut effects) = (Keys::from_seed(0), store.world.now(), VecDeque::new());
+        let mut cx = Context::new(now, now, holder, Dice::new(&keys, holder, Life(0), 0), &mut effects);
+        let message = Message::StorePiece(Piece { id, total: 100_000, offset: 60_000 });
+        let blob = Some(Blob::synthetic(id, 40_000));
+        node.step(Input::Message { from: NodeId(3), message, blob }, &mut cx);
+        effects.iter().any(|effect| matches!(effect, Effect::Send { message: Message::Stored(..), .. }))
+    };
+    store.ask(Command::Upload("b".into(), 1, 100_000), 1);
+    assert!(gives_receipt(&store));
+    store.pass(60);
+    store.rot([holder.0].into_iter());
+    assert!(!gives_receipt(&store));
 }
 
 /// A hunt has found this: the node was listed again, and another one deleted its copy as spare.

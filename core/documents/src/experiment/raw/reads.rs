@@ -20,6 +20,8 @@ pub(super) struct Hashes {
     stored: OrderedMap<(NodeId, Version), Version>,
     /// The same for the latest reply.
     shown: OrderedMap<(NodeId, Version), Version>,
+    /// For each tag, the hash in the latest reply of any node.
+    shown_anywhere: OrderedMap<Version, Version>,
     /// The tag and the hash in the reply to each read of one document, until its request ends.
     replies: OrderedMap<CommandId, (Version, Version)>,
 }
@@ -35,6 +37,7 @@ impl Hashes {
         let hash = read.or_else(|| self.stored.get(&(node, tag)).copied()).unwrap_or(tag);
         if matches!(open.command, Command::GetDocument { .. }) {
             self.shown.insert((node, tag), hash);
+            self.shown_anywhere.insert(tag, hash);
             self.replies.insert(number, (tag, hash));
         }
         hash
@@ -43,11 +46,8 @@ impl Hashes {
     /// If the client has retried, the reply went to another command than the request's.
     fn of_answer(&mut self, request: &Request, tag: Version) -> Version {
         let own = self.replies.remove(&request.id).filter(|(other, _)| *other == tag).map(|(_, hash)| hash);
-        let of_any_node = || self.shown.iter().find(|((_, other), _)| *other == tag).map(|(_, hash)| hash);
-        own.or_else(|| {
-            request.node.and_then(|node| self.shown.get(&(node, tag))).or_else(of_any_node).copied()
-        })
-        .unwrap_or(tag)
+        let of_its_node = request.node.and_then(|node| self.shown.get(&(node, tag)));
+        own.or_else(|| of_its_node.or_else(|| self.shown_anywhere.get(&tag)).copied()).unwrap_or(tag)
     }
 }
 

@@ -94,8 +94,10 @@ impl Sweep {
     fn take_repetition(&mut self, now: Time) -> Option<Message> {
         let sent = self.requests.first()?;
         let pause = self.pace.repetition_pause(now.since(self.step_began)).max(time_at_min_rate(sent.bytes));
-        let is_due = now.since(self.repeated_at.unwrap_or(self.step_began)) >= pause;
-        let request = sent.copy.as_ref().filter(|_| is_due)?.clone();
+        if now.since(self.repeated_at.unwrap_or(self.step_began)) < pause {
+            return None;
+        }
+        let request = sent.copy.clone()?;
         self.repeated_at = Some(now);
         Some(Message::Sweep { id: sent.id, request })
     }
@@ -202,8 +204,11 @@ impl Replica {
         if pass.is_over() {
             return self.end_pass(member, Some(SessionOutcome::Moved), cx);
         }
+        if !may_sync {
+            return self.end_pass(member, None, cx);
+        }
         let index = self.indexes.get(&pass.collection).filter(|index| index.epoch == pass.epoch);
-        let Some(index) = index.filter(|_| may_sync) else { return self.end_pass(member, None, cx) };
+        let Some(index) = index else { return self.end_pass(member, None, cx) };
         let is_minimal = sweep.pace.is_minimal();
         let gift = pass.gift(&self.store, sweep.pace.bytes_max).map(|gift| (giving, gift));
         let question = pass.question(&index.set, index.key.session(asking.number), &sweep.pace);

@@ -8,39 +8,32 @@
 //! no longer needed.
 
 mod authority;
+mod outputs;
+mod reports;
 mod restarts;
 
 use std::sync::Arc;
 
-use seedbed_contract::ordered::{OrderedMap, OrderedSet};
-use seedbed_contract::{Blob, CommandId, Context, Duration, Input, InputOf, NodeId, Time};
+use seedbed_contract::ordered::OrderedSet;
+use seedbed_contract::{CommandId, Context, Duration, Input, InputOf, NodeId, Time};
 use seedbed_core_log::{self as replication, Embedded, Stepped};
 use serde::{Serialize, Serializer};
 
 use super::clients::Clients;
 use super::in_flight::InFlight;
-use super::machine::{Change, HubLog, ReplicatedHub, first_copy_at};
-use super::messages::{AssignedCopy, Job, JobOutcome, Message, Notice, Record, Refusal, Timer};
+use super::machine::{Change, HubLog, ReplicatedHub};
+use super::messages::{Job, Message, Notice, Record, Refusal, Timer};
 use super::modules::Modules;
 use super::parameters::Config;
 use super::shipping::origin::Origin;
-use super::shipping::{Orders, assignment};
-use super::upgrade::{JOBS_ALWAYS_SAVED, SPARES_LATER_COPIES, TERMS_AND_PERMITS};
+use super::upgrade::JOBS_ALWAYS_SAVED;
 use super::worker::Worker;
 use super::{Cluster, Cx, store};
-use crate::call::{Call, Service};
-use crate::hub::{
-    self, Capacity, CopyId, EarlierLives, Event, Hub, NO_LEASE, Output, TaskId, TaskStage, Watch,
-};
-use crate::program::Failure;
-use crate::trust::{Comparator, Identity, TaskAnswer, Validation};
+use crate::hub::{CopyId, Event, Hub, TaskId, Watch};
+use crate::trust::Identity;
+use outputs::Outbox;
 use restarts::Restarts;
 
-/// The maximum number of assignments in one message.
-const ASSIGNMENTS_MAX: usize = 256;
-/// The maximum length of all arguments in one message, in bytes, because frames between nodes are limited. A
-/// single longer argument gets a message of its own.
-const ARGUMENTS_MAX: usize = 64 << 10;
 /// The time after which a hub with a full disk tries again to convert the log of an earlier version.
 const FULL_PAUSE: Duration = Duration::from_secs(1);
 /// The hub logs the wall clock anew if it differs from the expected time by more than this.
@@ -115,29 +108,9 @@ fn without_waiters<S: Serializer>(
     log.group().serialize(serializer)
 }
 
-/// The messages that follow from one input, collected so that each node gets one.
-#[derive(Default)]
-struct Outbox {
-    assign: OrderedMap<Identity, Vec<AssignedCopy>>,
-    revoke: OrderedMap<NodeId, Vec<CopyId>>,
-    taken: OrderedMap<NodeId, Vec<CopyId>>,
-    orders: Orders,
-    has_lost_holder: bool,
-}
-
 /// The node of a worker.
 pub(crate) const fn node(who: Identity) -> NodeId {
     NodeId(who.0 as u32)
-}
-
-/// The number of assignments that go into the next message.
-fn together(assignments: &[AssignedCopy]) -> usize {
-    let mut bytes = 0;
-    let fits = |assignment: &&AssignedCopy| {
-        bytes += assignment.argument_length();
-        bytes <= ARGUMENTS_MAX
-    };
-    assignments.iter().take(ASSIGNMENTS_MAX).take_while(fits).count().max(1)
 }
 
 impl HubNode {
@@ -467,201 +440,6 @@ impl HubNode {
         self.leads && self.log.is_followed(cx.now)
     }
 
-    fn hear(&mut self, from: NodeId, message: Message, blob: Option<Blob>, cx: &mut Cx<'_>) {
-        let is_own = |worker: Identity| {
-            node(worker) == from && (worker.0 == u64::from(from.0) || self.config.parameters.anonymous)
-        };
-        let is_hub = self.config.may_be_hub(from);
-        match message {
-            Message::Want { module } => self.want(from, module, cx),
-            Message::Module { module } if is_hub => self.fetched(from, module, blob, cx),
-            Message::Keep { module } if is_hub => self.store_for(from, module, blob, cx),
-            Message::Kept { module } if is_hub => self.is_stored(module, from, cx),
-            // Workers repeat everything that got no answer.
-            _ if !self.hears_workers(cx) => {}
-            // With such a tag, a deployed worker could keep its leases for ever.
-            Message::Join { worker, capacity, .. }
-                if capacity.is_networked() && !self.config.is_networked(self.me) =>
-            {
-                cx.send_now(from, Message::Refused { worker, is_barred: false });
-            }
-            Message::Join { worker, begun, capacity, earlier } if is_own(worker) => {
-                self.join(worker, begun, capacity, earlier, cx)
-            }
-            Message::Leave { worker } if is_own(worker) => {
-                self.change(vec![Event::WorkerLeft { worker }], cx);
-            }
-            Message::Heartbeat { worker, running } if is_own(worker) => self.beat(worker, running, cx),
-            Message::Results { worker, results } if is_own(worker) => self.results(worker, results, cx),
-            Message::WhoLeads { question } => {
-                cx.send_now(from, Message::Leads { term: self.log.term(), question: Some(question) });
-            }
-            Message::AskPermit { worker, question, unconfirmed, permitted } if is_own(worker) => {
-                self.give_permits(worker, question, unconfirmed, permitted, cx);
-            }
-            _ => {}
-        }
-    }
-
-    fn join(
-        &mut self,
-        worker: Identity,
-        begun: u64,
-        capacity: Capacity,
-        earlier: EarlierLives,
-        cx: &mut Cx<'_>,
-    ) {
-        let registered = self.log.machine().begun(worker);
-        let is_registered = registered == Some(begun);
-        let offers_programs = self.hub().rules().tracks_orphaned_runs() && capacity.offers_programs();
-        let has_other_life = registered.is_some() || self.restarts.has_admitted_other(worker, begun);
-        // The entries before this request may yet give a program to that life.
-        let may_get_programs = offers_programs && has_other_life && self.log.has_unapplied_entries();
-        let ends_programs = !is_registered
-            && self.hub().lost_incarnation(worker) != Some(begun)
-            && (may_get_programs || self.hub().has_native_runs(worker));
-        if ends_programs && !self.restarts.confirm(worker, begun, cx.now, self.config.parameters.heartbeat) {
-            return;
-        }
-        self.restarts.forget(worker);
-        if is_registered {
-            cx.send_now(node(worker), Message::Welcome { begun });
-        } else {
-            if offers_programs {
-                self.restarts.admit(worker, begun);
-            }
-            self.write(Change::Join { worker, begun, capacity, earlier }, cx);
-        }
-    }
-
-    fn beat(&mut self, worker: Identity, running: Vec<CopyId>, cx: &mut Cx<'_>) {
-        self.restarts.forget(worker);
-        if let Some(last) = running.iter().filter(|copy| self.may_be_of_successor(**copy, cx)).max() {
-            // It may also be left from a lost log. Only a true leader can commit this, and then revokes it at the next heartbeat.
-            self.change(vec![Event::Resumed { next_copy: CopyId(last.0 + 1) }], cx);
-        }
-        let hub = self.log.machine().hub();
-        let is_up_to_date = hub.has_exactly_these_leases(worker, &running);
-        if !is_up_to_date && !hub.has_worker(worker) {
-            // No revocation has reached it since it was given up. In earlier versions, it registers again only when it is idle.
-            let copies: Vec<CopyId> = running
-                .into_iter()
-                .filter(|copy| hub.is_copy_useless(*copy) && !self.may_be_of_successor(*copy, cx))
-                .collect();
-            if !copies.is_empty() {
-                cx.send_now(node(worker), Message::Revoke { copies });
-            }
-            return cx.send_now(node(worker), Message::Unknown { worker });
-        }
-        self.watch.hear(worker, cx.now, true, hub.rules());
-        if self.greeted.insert(node(worker)) {
-            self.announce_lead(node(worker), cx);
-        }
-        // Most heartbeats tell nothing new.
-        if !is_up_to_date || !self.assignments_in_flight.is_empty() {
-            self.repair_copies(worker, running.into_iter().collect(), cx);
-        }
-    }
-
-    /// Whether a copy may come from a later leader, because this hub has not reached its number. For a moment, a replaced leader does
-    /// not know that it is.
-    fn may_be_of_successor(&self, copy: CopyId, cx: &Cx<'_>) -> bool {
-        // A worker must not be able to push the numbers to their end.
-        const CLOCK_ERROR_MAX: Duration = Duration::from_secs(86_400);
-        cx.program_version >= SPARES_LATER_COPIES
-            && self.config.is_replicated()
-            && !self.hub().is_copy_id_used(copy)
-            && copy < first_copy_at(cx.wall + CLOCK_ERROR_MAX)
-    }
-
-    /// Makes up for the lost messages about the copies of a worker, which has told those that it has.
-    fn repair_copies(&mut self, worker: Identity, has: OrderedSet<CopyId>, cx: &mut Cx<'_>) {
-        let hub = self.log.machine().hub();
-        let mut outbox = Outbox::default();
-        let mut events = Vec::new();
-        for copy in hub.assignments(worker).filter(|copy| !has.contains(copy)) {
-            if hub.is_superseded(copy) {
-                events.push(Event::Result { worker, copy, outcome: hub::CopyOutcome::Stopped });
-            } else if let Some(assignment) = assignment(hub, copy, self.me, &mut outbox.orders) {
-                outbox.assign.entry(worker).or_default().push(assignment);
-            }
-        }
-        self.assignments_in_flight.confirm(
-            node(worker),
-            |copy| has.contains(&copy) || !hub.is_wanted(copy),
-            cx.now,
-        );
-        let copies = hub.dropped(worker, &has);
-        // A lost copy that has not returned with its worker would use cores that the hub takes for free.
-        let is_wanted = if hub.rules().tracks_incidents() { Hub::is_current } else { Hub::is_wanted };
-        let unwanted = has.into_iter().filter(|copy| !is_wanted(hub, *copy) && !hub.must_run_to_end(*copy));
-        let unwanted: Vec<CopyId> = unwanted.filter(|copy| !self.may_be_of_successor(*copy, cx)).collect();
-        // Each order of data comes with an assignment.
-        if !unwanted.is_empty() || !outbox.assign.is_empty() {
-            outbox.revoke.insert(node(worker), unwanted);
-            self.send(outbox, cx);
-        }
-        if !copies.is_empty() {
-            events.push(Event::Dropped { worker, copies });
-        }
-        if !events.is_empty() {
-            self.change(events, cx);
-        }
-    }
-
-    fn results(&mut self, worker: Identity, results: Vec<(CopyId, JobOutcome)>, cx: &mut Cx<'_>) {
-        self.watch.hear(worker, cx.now, false, self.log.machine().hub().rules());
-        let has_ended = |copy| results.iter().any(|(ended, _)| *ended == copy);
-        self.assignments_in_flight.confirm(node(worker), has_ended, cx.now);
-        let events = results.into_iter().map(|(copy, mut outcome)| {
-            let is_answer = matches!(outcome, JobOutcome::Answered(_));
-            cx.notify(Notice::Returned { copy, worker, is_answer });
-            if let JobOutcome::Failed(error) = &mut outcome {
-                error.truncate(error.floor_char_boundary(hub::REASON_BYTES_MAX));
-                // Events reach users who may not see the task.
-                let error = Failure::of(error).map_or(error.as_str(), |failure| failure.summary).to_owned();
-                cx.notify(Notice::Failed { copy, worker, error });
-            }
-            let call = self.hub().work(copy).map(|work| &**work.call);
-            Event::Result { worker, copy, outcome: self.read(copy, call, outcome) }
-        });
-        let events = events.collect();
-        self.change(events, cx);
-    }
-
-    /// Converts the result of a computation for the hub. It has no call if the hub has forgotten the copy.
-    fn read(&self, copy: CopyId, call: Option<&Call>, outcome: JobOutcome) -> hub::CopyOutcome {
-        match outcome {
-            JobOutcome::Answered(bytes) if call.is_some_and(|call| self.is_verbatim(copy, call, &bytes)) => {
-                hub::CopyOutcome::Answered(TaskAnswer::Bytes(bytes))
-            }
-            JobOutcome::Answered(bytes) => {
-                hub::CopyOutcome::Answered(Comparator::of(&self.config.parameters.trust).read(&bytes))
-            }
-            JobOutcome::Failed(error) => hub::CopyOutcome::FailedWith(error),
-            JobOutcome::Stopped => hub::CopyOutcome::Stopped,
-        }
-    }
-
-    /// Whether an answer counts as it is, whatever the comparator would make of it.
-    fn is_verbatim(&self, copy: CopyId, call: &Call, answer: &[u8]) -> bool {
-        // The built-in services never answer with nothing, and always in a form that their user can foresee. An empty answer to
-        // them is that of a lazy saboteur.
-        let is_built_in = matches!(call, Call::Service(call) if call.service != Service::Wasm);
-        if is_built_in || answer.len() > crate::trust::ANSWER_BYTES_MAX {
-            return false;
-        }
-        // A spot-check and its reference run must be read alike, so their task has no say.
-        let Some((task, false)) = self.hub().task_of(copy) else { return answer.is_empty() };
-        let task = self.hub().task(task);
-        match task.and_then(|task| task.spec.validation).unwrap_or(self.config.parameters.trust.validation) {
-            Validation::None => true,
-            // DistriCloud counts an empty answer as a missing one.
-            Validation::Districloud => false,
-            _ => answer.is_empty(),
-        }
-    }
-
     /// Whether the hub or its worker still waits for a job.
     pub(super) fn wants_job(&self, job: &Job) -> bool {
         let is_reference = self.hub().reference_run().is_some_and(|(copy, ..)| copy == job.copy);
@@ -674,130 +452,6 @@ impl HubNode {
             && self.computing.replace(copy) != Some(copy)
         {
             cx.run(Job { copy, call: Arc::clone(call), work });
-        }
-    }
-
-    /// Carries out an output of the hub. Only the leading hub sends anything to workers.
-    fn carry_out(
-        &mut self,
-        origin: replication::Origin,
-        output: Output,
-        outbox: &mut Outbox,
-        cx: &mut Cx<'_>,
-    ) {
-        let (leads, is_news) = (origin == replication::Origin::Own, origin != replication::Origin::Restored);
-        let notify = |notice, cx: &mut Cx<'_>| {
-            if is_news {
-                cx.notify(notice);
-            }
-        };
-        match output {
-            Output::Notice { task, stage } => {
-                notify(Notice::Task { task, stage }, cx);
-                if stage.is_final() {
-                    self.ended(task, cx);
-                }
-                if leads && matches!(stage, TaskStage::Validated(_)) && self.config.is_networked(self.me) {
-                    outbox.orders.pass_on(self.hub(), task, self.me);
-                }
-            }
-            Output::Judged { worker, task, judgement } => {
-                notify(Notice::Judged { worker, task, judgement }, cx);
-            }
-            Output::Joined { worker } => {
-                notify(Notice::Joined { worker }, cx);
-                self.welcome(worker, leads, cx);
-            }
-            Output::Lost { worker } => {
-                notify(Notice::Lost { worker }, cx);
-                outbox.has_lost_holder |= leads && self.hub().rules().tracks_data();
-                self.watch.end(worker);
-                self.may_await_revoked = true;
-            }
-            Output::Blacklisted { worker } => {
-                notify(Notice::Blacklisted { worker }, cx);
-                if leads {
-                    cx.send_now(node(worker), Message::Refused { worker, is_barred: true });
-                }
-            }
-            // A submission that the client repeats has earlier tasks.
-            Output::Reply { reply: hub::Reply::Submitted { first, count }, .. }
-                if first >= self.next_task =>
-            {
-                self.next_task = TaskId(first.0 + u64::from(count));
-                notify(Notice::Accepted { first, count }, cx);
-            }
-            Output::Reply { .. } => {}
-            _ if !leads => {}
-            Output::Assign { worker, task, attempt, copy, lease, .. } => {
-                if lease != NO_LEASE {
-                    cx.notify(Notice::Assigned { task, attempt, copy, worker });
-                }
-                if copy >= self.next_unsent {
-                    self.next_unsent = CopyId(copy.0 + 1);
-                    let assignment = assignment(self.hub(), copy, self.me, &mut outbox.orders);
-                    outbox.assign.entry(worker).or_default().extend(assignment);
-                }
-            }
-            Output::Compute { .. } => self.compute(cx),
-            Output::Revoke { worker, copy } => outbox.revoke.entry(node(worker)).or_default().push(copy),
-            Output::Recorded { worker, copy } => outbox.taken.entry(node(worker)).or_default().push(copy),
-            Output::Unwelcome { worker } => {
-                cx.send_now(node(worker), Message::Refused { worker, is_barred: false });
-            }
-            Output::Unknown { worker } => cx.send_now(node(worker), Message::Unknown { worker }),
-            Output::Resumed => self.lead(cx),
-        }
-    }
-
-    /// A worker is registered.
-    fn welcome(&mut self, worker: Identity, leads: bool, cx: &mut Cx<'_>) {
-        if !leads {
-            return;
-        }
-        let hub = self.log.machine().hub();
-        self.watch.begin(worker, cx.now, hub.rules());
-        let is_barred = hub.book().standing(worker).blacklisted;
-        let message = match self.log.machine().begun(worker) {
-            Some(begun) if !is_barred => Message::Welcome { begun },
-            _ => Message::Refused { worker, is_barred },
-        };
-        cx.send_now(node(worker), message);
-        if cx.version >= TERMS_AND_PERMITS {
-            // A new life knows no term, and perhaps not even the version. It must know both before its first assignment.
-            self.announce_lead(node(worker), cx);
-            self.greeted.remove(&node(worker));
-        }
-    }
-
-    fn send(&mut self, outbox: Outbox, cx: &mut Cx<'_>) {
-        for (to, copies) in outbox.taken {
-            cx.send_now(to, Message::Taken { copies });
-        }
-        for (to, copies) in outbox.revoke {
-            if !copies.is_empty() {
-                cx.send_now(to, Message::Revoke { copies });
-            }
-        }
-        for (worker, mut assignments) in outbox.assign {
-            let begun = self.log.machine().begun(worker).unwrap_or_default();
-            assignments.retain(|assigned| {
-                self.assignments_in_flight.begin(
-                    node(worker),
-                    assigned.copy,
-                    assigned.argument_length(),
-                    cx.now,
-                )
-            });
-            while !assignments.is_empty() {
-                let rest = assignments.split_off(together(&assignments));
-                cx.send_now(node(worker), Message::Assign { begun, assignments });
-                assignments = rest;
-            }
-        }
-        outbox.orders.send(self.log.machine(), cx);
-        if outbox.has_lost_holder {
-            self.ask_for_progress(cx);
         }
     }
 }

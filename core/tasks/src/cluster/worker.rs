@@ -5,7 +5,10 @@ mod holders;
 mod leader;
 mod line;
 mod permits;
+mod results;
 mod supply;
+#[cfg(test)]
+mod tests;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -37,11 +40,6 @@ const COPIES_MAX: usize = 65_536;
 /// The number of finished copies that a worker remembers, so that it does not run a repeated assignment
 /// again.
 const DONE_MAX: usize = 4_096;
-/// The maximum number of results in one message.
-const RESULTS_MAX: usize = 256;
-/// The maximum length of all answers in one message, in bytes, because frames between nodes are limited. A
-/// single longer answer gets a message of its own.
-const ANSWERS_MAX: usize = 64 << 10;
 
 /// The state of a worker.
 #[derive(Clone, Debug, Serialize)]
@@ -483,13 +481,19 @@ impl Worker {
             if is_known || self.running.len() >= COPIES_MAX {
                 continue;
             }
-            if self.needs_permits(cx) && (self.is_exclusive(&assignment.call) || self.may_have_run(copy)) {
+            // Only the present leader can tell whether a copy must really run again, or the assignment is a late one.
+            let must_ask = self.is_exclusive(&assignment.call) || self.may_have_run(copy);
+            if must_ask && self.needs_permits(cx) {
                 self.running.insert(copy);
                 unconfirmed.push(assignment);
-            } else if !self.done.contains(&copy) {
-                self.running.insert(copy);
-                self.admit(assignment, cx);
+                continue;
             }
+            // A version without permits cannot ask, and takes the assignment of a finished copy for a late one.
+            if self.done.contains(&copy) {
+                continue;
+            }
+            self.running.insert(copy);
+            self.admit(assignment, cx);
         }
         if !unconfirmed.is_empty() {
             self.await_permits(hub, unconfirmed, cx);
@@ -637,26 +641,6 @@ impl Worker {
         Some((copy, outcome))
     }
 
-    /// Leaves out the long results that may still be on their way to the hub.
-    fn keep_due(&mut self, results: &mut Vec<(CopyId, JobOutcome)>, cx: &Cx<'_>) {
-        results.retain(|(copy, outcome)| {
-            self.results_in_flight.begin(self.hub, *copy, outcome.length(), cx.now)
-        });
-    }
-
-    fn tell(&mut self, mut results: Vec<(CopyId, JobOutcome)>, cx: &mut Cx<'_>) {
-        self.keep_due(&mut results, cx);
-        self.send_results(self.hub, results, cx);
-    }
-
-    fn send_results(&self, to: NodeId, mut results: Vec<(CopyId, JobOutcome)>, cx: &mut Cx<'_>) {
-        while !results.is_empty() {
-            let rest = results.split_off(together(&results));
-            cx.send_now(to, Message::Results { worker: self.me, results });
-            results = rest;
-        }
-    }
-
     /// Stops a copy. A real node then cancels its job. A simulated job continues, and its result is ignored.
     fn stop(&mut self, copy: CopyId, cx: &mut Cx<'_>) -> Option<(CopyId, JobOutcome)> {
         if cx.version >= ONE_RUN_AT_A_TIME
@@ -703,16 +687,6 @@ impl Worker {
     }
 }
 
-/// The number of results that go into the next message.
-fn together(results: &[(CopyId, JobOutcome)]) -> usize {
-    let mut bytes = 0;
-    let fits = |(_, outcome): &&(CopyId, JobOutcome)| {
-        bytes += outcome.length();
-        bytes <= ANSWERS_MAX
-    };
-    results.iter().take(RESULTS_MAX).take_while(fits).count().max(1)
-}
-
 /// Draws the capacity of a worker for this life.
 fn drawn(config: &Config, me: NodeId, dice: &mut Dice<'_>) -> Capacity {
     let spec = config.worker(me);
@@ -724,91 +698,5 @@ fn drawn(config: &Config, me: NodeId, dice: &mut Dice<'_>) -> Capacity {
         tags: spec.tags.clone(),
         speed: Fixed::of(spec.speed),
         rate: spec.rate,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use seedbed_contract::Effect;
-    use seedbed_contract::testing::Bench;
-
-    use super::*;
-    use crate::call::Limits;
-    use crate::cluster::{Parameters, Question};
-    use crate::program::ProgramCall;
-
-    /// Outside a cloud, only the first nodes are hubs. Node 0 is one here, and computes, too.
-    #[test]
-    fn only_a_hub_starts_a_program_on_a_worker() {
-        const JOINED: u32 = 1 << 16;
-        let config = Config::new(&Parameters { hubs_compute: true, ..Parameters::default() }, 3).unwrap();
-        for me in [0, 1] {
-            let mut bench = Bench::<Cluster>::new(config.clone(), me);
-            bench.start(Vec::new());
-            let call = Arc::new(Call::Program(
-                ProgramCall { name: "zip".into(), ..ProgramCall::default() },
-                Limits::default(),
-            ));
-            let (data, ram, work) = Default::default();
-            let assignments =
-                vec![AssignedCopy { copy: CopyId(1), call, work, data, cores: 1, ram, terms: None }];
-            let assign = Message::Assign { begun: bench.node.worker().unwrap().begun, assignments };
-            for from in [JOINED, 2, HUB.0] {
-                bench.hear(from, Message::Leads { term: 1, question: None });
-                bench.hear(from, assign.clone());
-                let question = Question { begun: bench.node.worker().unwrap().begun, at: bench.now };
-                let (length, granted) = (Duration::from_secs(30), vec![CopyId(1)]);
-                let effects =
-                    bench.hear(from, Message::Permit { question, length, granted, refused: Vec::new() });
-                let runs = effects.iter().any(|effect| matches!(effect, Effect::Run { .. }));
-                assert_eq!(runs, from == HUB.0, "from {from} to {me}");
-            }
-        }
-    }
-
-    #[test]
-    fn a_run_whose_job_is_lost_is_stopped_after_its_time_limit() {
-        let mut bench = Bench::<Cluster>::new(Config::new(&Parameters::default(), 2).unwrap(), 1);
-        bench.start(Vec::new());
-        let (copy, begun) = (CopyId(1), bench.node.worker().unwrap().begun);
-        let call = Arc::new(Call::Program(ProgramCall::default(), Limits::default()));
-        let (data, ram, work) = Default::default();
-        let assignments = vec![AssignedCopy { copy, call, work, data, cores: 1, ram, terms: None }];
-        bench.hear(HUB.0, Message::Assign { begun, assignments });
-        let mut is_ending_after = |seconds| {
-            bench.pass(Duration::from_secs(seconds));
-            let (question, length) = (Question { begun, at: bench.now }, Duration::from_secs(30));
-            bench.hear(HUB.0, Message::Permit { question, length, granted: vec![copy], refused: Vec::new() });
-            bench.node.worker().unwrap().is_ending(copy)
-        };
-        // A minute and ten more, of which 30 s pass before the suspension.
-        assert!(!is_ending_after(0) && !is_ending_after(86_400));
-        assert_eq!((1..).find(|_| is_ending_after(10)), Some(63));
-    }
-
-    /// A simulated job continues after its revocation. Before the mend, the finished copy went on waiting for its data.
-    #[test]
-    fn a_revoked_job_may_answer_while_its_copy_fetches_again() {
-        let mut bench = Bench::<Cluster>::new(Config::new(&Parameters::default(), 2).unwrap(), 1);
-        bench.start(Vec::new());
-        let (copy, call, work) = (CopyId(1), Call::stand_in(""), Duration::from_secs(1));
-        let data = seedbed_contract::settings::Bytes(1 << 30);
-        let ram = Default::default();
-        let assignments =
-            vec![AssignedCopy { copy, call: Arc::clone(&call), work, data, cores: 1, ram, terms: None }];
-        let assign = Message::Assign { begun: bench.node.worker().unwrap().begun, assignments };
-        bench.hear(HUB.0, assign.clone());
-        bench.timer(Timer::Fetched(copy));
-        bench.hear(HUB.0, Message::Revoke { copies: vec![copy] });
-        bench.hear(HUB.0, Message::Taken { copies: vec![copy] });
-        bench.hear(HUB.0, assign);
-        let question = Question { begun: bench.node.worker().unwrap().begun, at: bench.now };
-        bench.hear(
-            HUB.0,
-            Message::Permit { question, length: work, granted: vec![copy], refused: Vec::new() },
-        );
-        assert!(bench.node.worker().unwrap().fetching.contains_key(&copy));
-        bench.step(Input::Ran { job: Job { copy, call, work }, outcome: JobOutcome::Answered("1".into()) });
-        assert!(bench.node.worker().unwrap().fetching.is_empty());
     }
 }

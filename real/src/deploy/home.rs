@@ -520,7 +520,7 @@ impl NodeFolder {
     /// # Errors
     /// If the system refuses.
     pub(crate) fn note_process(&self, process: &Process) -> Result<(), HomeError> {
-        replace(&pid_path(&self.folder), format!("{process}\n").as_bytes())
+        note_process(&self.folder, process)
     }
 
     /// The node's process is gone.
@@ -537,11 +537,18 @@ pub(super) fn note_this_process(folder: &Path) {
     let is_home = folder.parent().is_some_and(|home| home.join("lock").exists() && home.join(TOKEN).exists());
     if let Some(process) = Process::of(std::process::id()).filter(|_| is_home)
         && Process::read(&pid_path(folder)) != Some(process)
-        && let Err(error) = replace(&pid_path(folder), format!("{process}\n").as_bytes())
-        // `seedbed up` may have written the same note at the same moment.
-        && Process::read(&pid_path(folder)) != Some(process)
+        && let Err(error) = note_process(folder, &process)
     {
         note_background_error(format!("`seedbed down` will not find this process: {error}"));
+    }
+}
+
+fn note_process(folder: &Path, process: &Process) -> Result<(), HomeError> {
+    let path = pid_path(folder);
+    match replace(&path, format!("{process}\n").as_bytes()) {
+        // `seedbed up` and its node write the same note, and the other one may have renamed their temporary file.
+        Err(_) if Process::read(&path) == Some(*process) => Ok(()),
+        written => written,
     }
 }
 
@@ -628,6 +635,22 @@ mod tests {
 
     fn settle(home: &Home, text: &str) -> Result<Vec<NodeFolder>, String> {
         home.settle(&plan(home, text), &crate::registration::with_raft()).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn up_and_its_node_may_note_the_process_at_the_same_moment() {
+        let (home, process) = (home("notes"), Process::of(std::process::id()).unwrap());
+        let _lock = home.lock().unwrap();
+        let node = settle(&home, "nodes = 1").unwrap().remove(0);
+        for _ in 0..30 {
+            node.forget_process();
+            std::thread::scope(|scope| {
+                scope.spawn(|| note_this_process(&node.folder));
+                node.note_process(&process).unwrap();
+            });
+            assert!(Process::read(&pid_path(&node.folder)) == Some(process));
+        }
+        fs::remove_dir_all(home.path()).unwrap();
     }
 
     #[test]

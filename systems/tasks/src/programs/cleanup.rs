@@ -32,7 +32,7 @@ pub(super) struct Cleanup {
 
 /// A cleanup with its record and its guardian.
 pub(super) struct Pending {
-    guardian: CleanupGuardian,
+    pub(super) guardian: CleanupGuardian,
     record: PathBuf,
     grace: Duration,
 }

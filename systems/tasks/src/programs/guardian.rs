@@ -1,10 +1,11 @@
 //! Ends the processes of a run and cleans up after it, however the node ends.
 //!
-//! A guardian is a shell that waits for the end of its standard input. Only the node has the other end of that pipe, and the
-//! system closes it even after `kill -9`. Its standard output is the run's lock, for which the node's next life waits.
+//! A guardian is a shell that waits for the end of its standard input. The node has the other end of that pipe, and the system
+//! closes it even after `kill -9`. Its standard output is the run's lock, for which the node's next life waits.
 
 use std::fs::File;
 use std::io::{self, Write};
+use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -35,14 +36,18 @@ const SIGNAL_FUNCTION: &str = r#"signal_run() {
     kill "-$1" "-$3"
 }"#;
 
-/// `$0` is the name of the run. If the node dies, the system sends SIGHUP to a group with suspended processes.
+/// `$0` is the name of the run. If the node dies, the system sends SIGHUP to a group with suspended processes. Standard
+/// error may be the input of the other guardian, and is only kept open.
 const KILL_SCRIPT: &str = r#"trap '' HUP TERM
+exec 9>&2 2>/dev/null
 read _
 signal_run KILL "$0" $$"#;
 
-/// If the node has died without a word, the other guardian needs a moment to end the program, and this one must limit the
-/// command's time itself: `$0` has the seconds. A service manager may send SIGTERM to all processes of the node. `$1` is
-/// the record of the cleanup, which is emptied unless SIGHUP, SIGINT, SIGKILL or SIGTERM has ended the command.
+/// If the node has died without a word, the input ends once the other guardian has killed the run. The killed processes get a second to
+/// finish their system calls, and this guardian must limit the command's time itself: `$0` has the seconds.
+///
+/// A service manager may send SIGTERM to all processes of the node. `$1` is the record of the cleanup, which is emptied unless SIGHUP,
+/// SIGINT, SIGKILL or SIGTERM has ended the command.
 const CLEANUP_SCRIPT: &str = r#"trap '' TERM
 exec 9>&1 >/dev/null
 read _ || { sleep 1; { sleep "$0"; kill -9 0; } & }
@@ -56,8 +61,13 @@ exit $code"#;
 pub(super) struct GroupGuardian(Child);
 
 impl GroupGuardian {
-    pub(super) fn start(run: &str, lock: &File) -> io::Result<Self> {
-        shell(KILL_SCRIPT).stdout(lock.try_clone()?).arg(run).spawn().map(Self)
+    /// It keeps the input of `cleanup` open, so that the node's death starts no cleanup while the run still acts.
+    pub(super) fn start(run: &str, lock: &File, cleanup: Option<&CleanupGuardian>) -> io::Result<Self> {
+        let mut command = shell(KILL_SCRIPT);
+        if let Some(input) = cleanup.and_then(|cleanup| cleanup.0.stdin.as_ref()) {
+            command.stderr(input.as_fd().try_clone_to_owned()?);
+        }
+        command.stdout(lock.try_clone()?).arg(run).spawn().map(Self)
     }
 
     /// Lets a command start in the group.
@@ -133,4 +143,29 @@ pub(super) fn shell(script: &str) -> Command {
     // In a group of its own, it gets no Ctrl-C from the node's terminal.
     command.process_group(0);
     command
+}
+
+#[cfg(test)]
+mod tests {
+    use seedbed_runner::common::scratch::Scratch;
+
+    use super::*;
+
+    #[test]
+    fn the_cleanup_after_a_dead_node_waits_for_a_slow_end_of_the_run() {
+        let scratch = Scratch::new().unwrap();
+        let [lock, record, cleaned] = ["lock", "record", "cleaned"].map(|name| scratch.path().join(name));
+        let lock = File::create(lock).unwrap();
+        let command = CommandLine { executable: "touch".into(), arguments: vec![cleaned.clone().into()] };
+        let mut cleanup =
+            CleanupGuardian::start(&command, Duration::from_secs(60), &record, &lock, |_| {}).unwrap();
+        let run = GroupGuardian::start("slow-end", &lock, Some(&cleanup)).unwrap();
+        // As for the node's death, but the guardian of the run notices it late.
+        drop(cleanup.0.stdin.take());
+        std::thread::sleep(Duration::from_secs(3));
+        let is_early = cleaned.exists();
+        run.kill_all();
+        cleanup.0.wait().unwrap();
+        assert_eq!((is_early, cleaned.exists()), (false, true));
+    }
 }

@@ -112,7 +112,8 @@ pub(super) fn recover(root: &Path, listed_grace: seedbed_contract::Duration, log
     }
     let _ = lock.try_lock_shared();
     for run in earlier {
-        let _ = GroupGuardian::start(&run.file_name().to_string_lossy(), &lock).map(GroupGuardian::kill_all);
+        let _ = GroupGuardian::start(&run.file_name().to_string_lossy(), &lock, None)
+            .map(GroupGuardian::kill_all);
     }
     std::thread::scope(|scope| {
         for (record, cleanup) in Cleanup::due(root) {

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Failure;
 use super::cleanup::{Cleanup, Pending};
-use super::guardian::{GroupGuardian, PATH, RUN_VARIABLE};
+use super::guardian::{CleanupGuardian, GroupGuardian, PATH, RUN_VARIABLE};
 use super::template::CommandLine;
 use super::watchdog::{Permit, Watchdog};
 
@@ -118,7 +118,7 @@ impl Launch<'_> {
             self.cleanup.clone().map(|command| Cleanup { command, place: self.place(), grace: self.grace });
         let pending = cleanup.map(|cleanup| cleanup.record(self.root, self.run, self.lock));
         let pending = pending.transpose().map_err(not_started)?;
-        let ran = self.run_program(job);
+        let ran = self.run_program(job, pending.as_ref().map(|pending| &pending.guardian));
         let failed_cleanup = pending.and_then(Pending::run);
         Ok(Ran { failed_cleanup, ..ran? })
     }
@@ -139,8 +139,8 @@ impl Launch<'_> {
         Place { folder: self.folder.into(), temporary: self.temporary.into(), env: self.env.clone() }
     }
 
-    fn run_program(&self, job: &dyn Store) -> Result<Ran, Failure> {
-        let guardian = GroupGuardian::start(self.run, self.lock).map_err(not_started)?;
+    fn run_program(&self, job: &dyn Store, cleanup: Option<&CleanupGuardian>) -> Result<Ran, Failure> {
+        let guardian = GroupGuardian::start(self.run, self.lock, cleanup).map_err(not_started)?;
         let mut command = Command::new(&self.command.executable);
         self.place().prepare(command.args(&self.command.arguments));
         command.env(RUN_VARIABLE, self.run).stdout(Stdio::piped()).stderr(Stdio::piped());

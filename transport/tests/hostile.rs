@@ -384,13 +384,17 @@ async fn half_open_tls_handshakes_end_in_time_and_number() {
 async fn a_peer_that_never_reads_costs_an_outbox_and_then_its_connection() {
     let mut brief = config(VICTIM);
     brief.limits.frame = Duration::from_secs(1).into();
+    // The peer sends no pings, and must not count as dead before it counts as stalled.
+    brief.limits.dead = Duration::from_secs(3600).into();
     let (mut link, address) = victim(brief).await;
     let before = memory();
     let (mut control, bulk) = (greeted(&address, Lane::Control).await, greeted(&address, Lane::Bulk).await);
     while !matches!(link.receive().await, Some(Incoming::Up(_))) {}
     let body = frame(KIND_MESSAGE, &[0; 4 << 10]);
     let mut refused = 0;
+    let end = std::time::Instant::now() + PATIENCE;
     while link.counters().of(Count::Stalled) == 0 {
+        assert!(std::time::Instant::now() < end, "the connection does not stall");
         match link.send(ATTACKER, Lane::Control, &mut |out| out.extend_from_slice(&body)) {
             Ok(()) => {
                 link.flush();

@@ -216,14 +216,16 @@ fn a_last_piece_renews_a_fresh_receipt_but_none_for_an_old_copy() {
     let holder = (0..3).map(NodeId).find(|node| View::blob(&store.world, *node, id).is_some()).unwrap();
     let gives_receipt = |store: &Store| {
         let mut node = View::state(&store.world, holder).unwrap().clone();
-        let (keys, now, mut effects) = (Keys::from_seed(0), store.world.now(), VecDeque::new());
-        let mut cx = Context::new(now, now, holder, Dice::new(&keys, holder, Life(0), 0), &mut effects);
+        let (keys, (now, wall), mut effects) =
+            (Keys::from_seed(0), store.world.clocks(holder), VecDeque::new());
+        let mut cx = Context::new(now, wall, holder, Dice::new(&keys, holder, Life(0), 0), &mut effects);
         let message = Message::StorePiece(Piece { id, total: 100_000, offset: 60_000 });
         let blob = Some(Blob::synthetic(id, 40_000));
         node.step(Input::Message { from: NodeId(3), message, blob }, &mut cx);
         effects.iter().any(|effect| matches!(effect, Effect::Send { message: Message::Stored(..), .. }))
     };
-    store.ask(Command::Upload("b".into(), 1, 100_000), 1);
+    store.ask(Command::Upload("b".into(), 1, 100_000), 0);
+    store.world.run_until(store.world.now() + Duration::from_millis(100), &mut store.reply);
     assert!(gives_receipt(&store));
     store.pass(60);
     store.rot([holder.0].into_iter());

@@ -17,8 +17,8 @@ pub(super) struct DiskLosses {
     disks: Vec<DurableState>,
     /// The committed members of the latest leader.
     members: Membership,
-    /// Those of the latest leader's last change, which count from its entry on, and so before they are committed.
-    proposed_members: Membership,
+    /// The nodes whose own logs make them the only voter. A change counts from its entry on, and so before it is committed.
+    sole_voters: OrderedSet<NodeId>,
     /// The initial members, the only ones that a node with an empty disk knows.
     founders: Membership,
     /// The nodes that have lost data, and have not stored as much again.
@@ -63,7 +63,7 @@ impl DiskLosses {
         Self {
             disks,
             founders: members.clone(),
-            proposed_members: members.clone(),
+            sole_voters: OrderedSet::new(),
             members,
             unrepaired: OrderedMap::new(),
             is_forked: false,
@@ -88,7 +88,7 @@ impl DiskLosses {
     ///
     /// The only voter sends nothing when it commits, so the probe may never see the commit of the change that has left it alone.
     pub(super) fn is_only_voter(&self, node: NodeId) -> bool {
-        [&self.members, &self.proposed_members].iter().any(|members| members.electorate().ids() == [node])
+        self.members.electorate().ids() == [node] || self.sole_voters.contains(&node)
     }
 
     pub(super) fn any_voter_stores_index(&self, index: u64) -> bool {
@@ -100,12 +100,18 @@ impl DiskLosses {
         self.unrepaired.contains_key(&node)
     }
 
-    pub(super) fn set_members(&mut self, committed: &Membership, proposed: &Membership) {
-        if self.members != *committed {
-            self.members = committed.clone();
+    pub(super) fn set_members(&mut self, members: &Membership) {
+        if self.members != *members {
+            self.members = members.clone();
         }
-        if self.proposed_members != *proposed {
-            self.proposed_members = proposed.clone();
+    }
+
+    /// Records the members of the last change in a node's own log.
+    pub(super) fn set_own_members(&mut self, node: NodeId, members: &Membership) {
+        if members.voters.len() == 1 && !members.is_joint() && members.is_voter(node) {
+            self.sole_voters.insert(node);
+        } else {
+            self.sole_voters.remove(&node);
         }
     }
 

@@ -584,8 +584,9 @@ impl<M: Machine> GroupProbe<M> {
             return;
         }
         if now.leads.is_some() && now.leads == self.leaders.last_key_value().map(|(term, _)| *term) {
-            self.losses.set_members(state.members.at(state.commit_index), state.members.current());
+            self.losses.set_members(state.members.at(state.commit_index));
         }
+        self.losses.set_own_members(node, state.members.current());
         let keeps = state.log.contains(seen.last) || seen.last.index <= state.log.base().index;
         let still_leads = now.leads.is_some() && seen.leads == now.leads;
         self.cases.appends += u64::from(still_leads);

@@ -21,8 +21,8 @@ use super::watchdog::PERMITS;
 const STOPPED: &str = "stopped";
 /// How long a node whose runs have ended waits for a hub to confirm that. All hubs may be stopping, too.
 const CONFIRMATION: Duration = Duration::from_secs(2);
-/// What a guardian needs beyond the `grace` of its cleanup: it begins a second late, and rounds up to seconds.
-const GUARDIAN_SPARE: Duration = Duration::from_secs(3);
+/// What a guardian needs beyond the `grace` of its cleanup: it begins only once the run is killed, which takes seconds on a busy machine.
+const GUARDIAN_SPARE: Duration = Duration::from_secs(30);
 
 /// For each run that is under way, the folder of its node's runs. A process may have several nodes.
 static RUNS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());

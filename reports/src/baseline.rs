@@ -43,20 +43,20 @@ pub(crate) fn subtract<'e>(
         }
     }
     let has_difference = evidence.iter().any(|it| it.contrast().is_some());
-    for (((row, column, censored), evidence), p) in
-        places.into_iter().zip(&evidence).zip(Evidence::p_values(&evidence))
+    for (((row, column, censored), evidence), judged) in
+        places.into_iter().zip(&evidence).zip(Evidence::judge(&evidence))
     {
         let cell = &mut grid.rows[row][column + 1];
+        let p = judged.p_value.map_or_else(String::new, |p| match probability(p) {
+            small if small.starts_with('<') => format!(" (p {small})"),
+            p => format!(" (p = {p})"),
+        });
         if let Some(found) = evidence.contrast() {
-            let p = p.map_or_else(String::new, |p| match probability(p) {
-                small if small.starts_with('<') => format!(" (p {small})"),
-                p => format!(" (p = {p})"),
-            });
             let difference =
                 measured(found.difference.value, found.difference.interval).replace('-', "\u{2212}");
             *cell = Cell::from(censored.marked(difference) + &p);
         } else if evidence.is_withheld() {
-            *cell = censored::withheld(evidence.bound()).into();
+            *cell = (censored::withheld(evidence.bound()) + &p).into();
         } else if has_difference {
             // Its own mean would pass for a difference.
             *cell = Cell::from(String::from("–"));
@@ -64,8 +64,14 @@ pub(crate) fn subtract<'e>(
     }
     if has_difference || evidence.iter().any(Evidence::is_withheld) {
         let intervals = if has_difference { " with 95 % intervals" } else { "" };
+        let dropped = match evidence.iter().any(|it| it.has_dropped_more.contains(&true)) {
+            true => {
+                " Some cells leave more of their work unfinished than others, so their differences are no gain."
+            }
+            false => "",
+        };
         grid.note = format!(
-            "Differences from {}{intervals}.{} {}",
+            "Differences from {}{intervals}.{}{dropped} {}",
             table.baseline,
             Evidence::note(&evidence),
             grid.note

@@ -158,12 +158,16 @@ impl Failed {
     }
 
     fn percentage(self) -> String {
-        match self.share() * 100.0 {
-            percent @ ..9.95 => format!("{percent:.1} %"),
-            // Rounding must not claim that nothing has succeeded.
-            percent @ 99.5..100.0 => format!("{:.1} %", percent.min(99.9)),
-            percent => format!("{percent:.0} %"),
-        }
+        percentage(self.share())
+    }
+}
+
+pub(crate) fn percentage(share: f64) -> String {
+    match share * 100.0 {
+        percent @ ..9.95 => format!("{percent:.1} %"),
+        // Rounding must not claim that nothing has succeeded.
+        percent @ 99.5..100.0 => format!("{:.1} %", percent.min(99.9)),
+        percent => format!("{percent:.0} %"),
     }
 }
 

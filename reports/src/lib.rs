@@ -48,6 +48,7 @@ mod tables;
 mod terminal;
 mod terms;
 pub mod thinning;
+mod unfinished;
 mod verdicts;
 mod version;
 

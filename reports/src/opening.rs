@@ -75,7 +75,7 @@ impl Opening {
         }
         if !winners.is_empty() {
             caveats.push(
-                "Comparisons pair the runs by seed, so they can show a difference where intervals overlap."
+                "A comparison tests the difference itself, so it can show one where intervals overlap."
                     .into(),
             );
             answer.splice(..0, winners);
@@ -83,7 +83,7 @@ impl Opening {
         if !answer.iter().any(|part| part.contains(['±', '['])) {
             caveats.retain(|caveat| caveat != crate::figures::ESTIMATES);
         }
-        answer.extend(crate::failures::sentence(data));
+        answer.extend(crate::unfinished::sentences(data));
         caveats.extend(crate::model_notes::of_model(experiment).map(String::from));
         caveats.extend(experiment.about.iter().filter(|row| row.is_caveat()).map(|row| row.value.clone()));
         Opening {

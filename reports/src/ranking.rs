@@ -43,8 +43,9 @@ pub(crate) fn first<'e>(
     let (best, _) = centers.into_iter().min_by(|a, b| a.1.total_cmp(&b.1))?;
     let others = || (0..points.len()).filter(|at| *at != best && center(*at).is_some());
     let evidence: Vec<Evidence> = others().map(|at| Evidence::new(&figures[best], &figures[at])).collect();
+    let standings = Evidence::judge(&evidence).into_iter().map(|judged| judged.standing);
     let (rivals, standings): (Vec<usize>, Vec<Standing>) =
-        others().zip(Evidence::standings(&evidence)).filter(|(_, standing)| *standing != beaten).unzip();
+        others().zip(standings).filter(|(_, standing)| *standing != beaten).unzip();
     let name = |at: usize| {
         let name =
             keys.iter().map(|key| named(key, data.key(points[at][0], key))).collect::<Vec<_>>().join(" / ");
@@ -53,6 +54,10 @@ pub(crate) fn first<'e>(
     let left_out = (0..points.len()).filter(|at| center(*at).is_none()).map(name).collect();
     if others().next().is_none() {
         return Some(First { names: format!("not known (only {} has a value)", name(best)), left_out });
+    }
+    if evidence.iter().any(|it| it.has_dropped_more[0]) {
+        let names = format!("not known ({} leads, but leaves more of its work unfinished)", name(best));
+        return Some(First { names, left_out });
     }
     let names: Vec<String> = [best].into_iter().chain(rivals).map(name).collect();
     let reason = match standings.into_iter().max() {

@@ -112,7 +112,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let mut rows = opening::charts(&data);
     data.first_chart = chart::of_single_metrics(&rows).into_iter().find(charted::has_figures);
     let results = tables::results(&data, &summary, Medium::Terminal);
-    let failures = crate::failures::sentence(&data);
+    let failures = crate::unfinished::sentences(&data);
     let mut matrices: Vec<Grid> = experiment
         .tables
         .iter()

@@ -20,17 +20,18 @@ fn with(release: &str, folder: &str) -> Fixture {
     fixture
 }
 
-/// Earlier releases gave zeros an interval, and three pairs a p below that of the sign test.
+/// Earlier releases gave zeros an interval, and tested three seeds in pairs.
 fn assert_same_figures(before: &str, now: &str) {
     let (mut expected, now) = (csv(before), csv(now));
     let (header, rows) = expected.split_first_mut().unwrap();
-    for row in rows {
+    for (row, todays) in rows.iter_mut().zip(&now[1..]) {
         let is_zero = header.iter().zip(row.iter()).any(|(name, field)| name == "max" && field == "0");
-        for (name, field) in header.iter().zip(row) {
-            if name == "p" || name == "p_holm" {
-                *field = "0.25".into();
-            } else if is_zero && (name.ends_with("_low") || name.ends_with("_high")) {
+        for ((name, field), todays) in header.iter().zip(row).zip(todays) {
+            let is_end = name.ends_with("_low") || name.ends_with("_high");
+            if name == "p" || name == "p_holm" || is_zero && is_end {
                 field.clear();
+            } else if is_end && (name.starts_with("difference") || name.starts_with("ratio")) {
+                field.clone_from(todays);
             }
         }
     }

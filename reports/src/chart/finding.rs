@@ -189,7 +189,13 @@ fn doubt<'e>(
     let candidates: Vec<_> =
         places.iter().step_by(places.len().div_ceil(PERMUTED_PLACES_MAX)).map(figures_of).collect();
     let overlap = lowest.interval.zip(highest.interval).is_some_and(|(a, b)| a.high >= b.low);
-    match Evidence::new(&figures_of(lowest), &figures_of(highest)).standing_among(places.len(), &candidates) {
+    let evidence = Evidence::new(&figures_of(lowest), &figures_of(highest));
+    match evidence.has_dropped_more {
+        [true, _] => return " The lowest leaves more of its work unfinished, so they cannot be ranked.",
+        [_, true] => return " The highest leaves more of its work unfinished, so they cannot be ranked.",
+        _ => {}
+    }
+    match evidence.standing_among(places.len(), &candidates) {
         Standing::Higher if candidates.len() < places.len() => {
             " A permutation test can cover only a sample of the places."
         }

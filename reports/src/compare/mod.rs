@@ -10,7 +10,7 @@ use crate::censored::{self, Censored};
 use crate::data::{Data, complete, is_one_point};
 use crate::rows::{About, Column, Parameter, Role, Run, Verdict};
 use crate::samples::{self, Samples};
-use crate::stats::{Contrast, Evidence, Interval, KolmogorovSmirnov, Pool, RunFigures};
+use crate::stats::{Contrast, Evidence, Interval, KolmogorovSmirnov, Pool, RunFigures, Standing};
 use crate::{Error, Experiment, Result};
 use seedbed_sort::ColdSort;
 use seedbed_sort::ordered::{OrderedMap, OrderedSet};
@@ -59,6 +59,8 @@ pub struct Row {
     censored: Vec<Censored>,
     /// For each difference, what holds whatever becomes of them.
     evidence: Vec<Evidence>,
+    /// For each difference, what its corrected p-value means.
+    standings: Vec<Standing>,
     /// Of the values of all sides, censored ones included.
     largest: f64,
 }
@@ -83,7 +85,8 @@ pub struct Center {
 /// How far one side is from the first.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Difference {
-    /// The means, and the test of their difference. If censored values could reverse its sign, it has no interval, ratio or p-value.
+    /// The means, and the test of their difference. If censored values could reverse its sign, it has no interval or ratio, and at most the
+    /// p-value of a bound.
     pub contrast: Contrast,
     /// Its p-value, corrected for the number of comparisons.
     pub corrected: Option<f64>,
@@ -185,7 +188,7 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
             let level = if remark.is_warning() { "warning" } else { "note" };
             notes.push(format!("{level}: in {letter}, {}", remark.value));
         }
-        notes.extend(crate::failures::sentence(data).map(|failed| format!("In {letter}, {failed}")));
+        notes.extend(crate::unfinished::sentences(data).map(|failed| format!("In {letter}, {failed}")));
         let runs: Vec<&Run> = data.experiment.runs.iter().collect();
         for (metric, count) in metrics.iter().map(|metric| data.censored(&metric.name, &runs)) {
             counts.push((format!("{metric} in {letter}"), count));
@@ -235,11 +238,13 @@ pub fn line_if_identical(comparison: &Comparison) -> Option<String> {
 fn correct(rows: &mut [Row]) {
     for is_derived in [false, true] {
         let family = rows.iter().filter(|row| row.is_derived == is_derived);
-        let mut corrected =
-            Evidence::p_values(&family.flat_map(|row| row.evidence.clone()).collect::<Vec<_>>()).into_iter();
-        let family = rows.iter_mut().filter(|row| row.is_derived == is_derived);
-        for found in family.flat_map(|row| &mut row.differences) {
-            found.corrected = corrected.next().flatten();
+        let mut all =
+            Evidence::judge(&family.flat_map(|row| row.evidence.clone()).collect::<Vec<_>>()).into_iter();
+        for row in rows.iter_mut().filter(|row| row.is_derived == is_derived) {
+            for (found, judged) in row.differences.iter_mut().zip(&mut all) {
+                found.corrected = judged.p_value;
+                row.standings.push(judged.standing);
+            }
         }
     }
 }
@@ -357,6 +362,7 @@ fn row(metric: &Column, place: usize, at: &Match<'_>, pools: Vec<Pool>, data: &[
             means: data.means(&metric.name, runs),
             extents: extents.collect(),
             is_one_point: is_one_point(runs),
+            unfinished: crate::unfinished::shares(&[&metric.name], data, runs),
         }
     };
     let first = figures(0);
@@ -365,10 +371,11 @@ fn row(metric: &Column, place: usize, at: &Match<'_>, pools: Vec<Pool>, data: &[
         let second = figures(side);
         let found = Evidence::new(&first, &second);
         let mut contrast = found.of_finished?;
+        contrast.p_value = found.p_value();
+        contrast.test = found.test().unwrap_or(contrast.test);
         if found.is_withheld() {
             contrast.difference.interval = None;
             contrast.ratio = None;
-            contrast.p_value = None;
         }
         if pools[0].ascending().is_empty() || pool.ascending().is_empty() {
             return None;
@@ -393,6 +400,7 @@ fn row(metric: &Column, place: usize, at: &Match<'_>, pools: Vec<Pool>, data: &[
         sides: pools.iter().map(center).collect(),
         differences,
         evidence,
+        standings: Vec::new(),
         largest: pools
             .iter()
             .flat_map(|pool| pool.ascending().last().into_iter().chain(pool.unfinished().last()))

@@ -108,8 +108,8 @@ impl Side {
 
 const HOW: &str = "<p class=\"small\">All intervals are 95 % confidence intervals. Means are over runs, each run with \
 the same weight. Runs with the same seed have the same faults, latencies and arrivals, so their differences vary less than \
-the runs themselves: where all folders have the same seeds, the difference is the mean over these pairs, and p is that of \
-Student's t-test. Otherwise it is that of Welch's t-test. A p below 0.05 stands only if a permutation test of the runs \
+the runs themselves: where both sides have values for the same seeds, at least six, p is that of Student's t-test of \
+these pairs. Otherwise it is that of Welch's t-test of all runs. A p below 0.05 stands only if a permutation test of the runs \
 confirms it. With many comparisons, some p are small by chance; Holm's \
 correction allows for that, so each p can be read on its own.</p>
 <p class=\"small\">The distance is the largest gap between the two distribution functions, from 0 to 1 \

@@ -3,7 +3,7 @@
 use super::{Comparison, Row};
 use crate::censored::MARK;
 use crate::ranking::listed;
-use crate::stats::{Evidence, Standing};
+use crate::stats::Standing;
 
 impl Comparison {
     /// The only sentence, if the sides do not differ at all.
@@ -23,35 +23,30 @@ impl Comparison {
             return vec![sentence];
         }
         let rows = self.main_rows();
-        let standings =
-            Evidence::standings(&rows.iter().flat_map(|row| row.evidence.clone()).collect::<Vec<_>>());
-        let rows: Vec<_> = rows.into_iter().zip(standings.chunks(self.sides.len() - 1)).collect();
         let first = self.sides[0].letter();
         let mut sentences = Vec::new();
         for (at, side) in self.sides[1..].iter().enumerate() {
             let before = sentences.len();
+            let letter = side.letter();
+            // The difference of such a row stands in the table, but may be due to the work that was not done.
+            let is_unfinished = |row: &Row| row.evidence[at].has_dropped_more.contains(&true);
             for (wanted, word) in [(Standing::Lower, "lower"), (Standing::Higher, "higher")] {
-                let mut metrics = Vec::new();
-                for points in rows.chunk_by(|(a, _), (b, _)| a.metric == b.metric) {
-                    let (row, _) = points[0];
-                    let has_failed =
-                        points.iter().flat_map(|(row, _)| &row.censored).any(|side| side.failed.is_some());
-                    let name = format!("{}{}", row.metric, if has_failed { MARK } else { "" });
-                    match points.iter().filter(|(_, standings)| standings[at] == wanted).count() {
-                        0 => {}
-                        all if all == points.len() => metrics.push(name),
-                        some => metrics.push(format!("{name} ({some} of {} points)", points.len())),
-                    }
+                if let Some(metrics) =
+                    metrics_with(&rows, |row| row.standings[at] == wanted && !is_unfinished(row))
+                {
+                    sentences.push(format!("{letter} is {word} than {first} in {metrics}."));
                 }
-                if !metrics.is_empty() {
+            }
+            for (index, dropping) in [first, letter].into_iter().enumerate() {
+                let differs = |row: &Row| matches!(row.standings[at], Standing::Lower | Standing::Higher);
+                let is_meant = |row: &Row| row.evidence[at].has_dropped_more[index] && differs(row);
+                if let Some(metrics) = metrics_with(&rows, is_meant) {
                     sentences.push(format!(
-                        "{} is {word} than {first} in {}.",
-                        side.letter(),
-                        listed(&metrics, "and")
+                        "{letter} and {first} differ in {metrics}, but {dropping} leaves more of its work unfinished, so that is no gain."
                     ));
                 }
             }
-            let is_only_seen = |(row, standings): &(&Row, &[Standing])| match standings[at] {
+            let is_only_seen = |row: &&Row| match row.standings[at] {
                 Standing::Untested => row.differences[at].contrast.difference.value != 0.0,
                 standing => matches!(standing, Standing::SeenLower | Standing::SeenHigher),
             };
@@ -69,4 +64,19 @@ impl Comparison {
         }
         sentences
     }
+}
+
+/// The metrics of the rows that are meant, as a list. `None` if there are none.
+fn metrics_with(rows: &[&Row], is_meant: impl Fn(&Row) -> bool) -> Option<String> {
+    let mut metrics = Vec::new();
+    for points in rows.chunk_by(|a, b| a.metric == b.metric) {
+        let has_failed = points.iter().flat_map(|row| &row.censored).any(|side| side.failed.is_some());
+        let name = format!("{}{}", points[0].metric, if has_failed { MARK } else { "" });
+        match points.iter().filter(|row| is_meant(row)).count() {
+            0 => {}
+            all if all == points.len() => metrics.push(name),
+            some => metrics.push(format!("{name} ({some} of {} points)", points.len())),
+        }
+    }
+    (!metrics.is_empty()).then(|| listed(&metrics, "and"))
 }

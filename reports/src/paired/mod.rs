@@ -86,7 +86,9 @@ struct Difference<'e> {
     pairs: usize,
     /// The number of all other seeds of the two points.
     left_out: usize,
-    /// The means over the pairs, if there is one.
+    /// The number of runs with a value, of the candidate and of the baseline.
+    sizes: [usize; 2],
+    /// The means over these runs, if there is one.
     candidate_mean: Option<f64>,
     baseline_mean: Option<f64>,
     corrected_p: Option<f64>,
@@ -166,11 +168,8 @@ impl<'e> Differences<'e> {
             }
         }
         let evidence: Vec<Evidence> = rows.iter().map(|row| row.evidence.clone()).collect();
-        for ((row, p), standing) in
-            rows.iter_mut().zip(Evidence::p_values(&evidence)).zip(Evidence::standings(&evidence))
-        {
-            row.corrected_p = p;
-            row.standing = standing;
+        for (row, judged) in rows.iter_mut().zip(Evidence::judge(&evidence)) {
+            (row.corrected_p, row.standing) = (judged.p_value, judged.standing);
         }
         let unit = measure.unit.clone();
         measure.rescale(rows.iter().flat_map(|row| [row.baseline_mean, row.candidate_mean]).flatten());
@@ -182,14 +181,6 @@ impl<'e> Differences<'e> {
             rows,
         })
     }
-}
-
-/// Only seeds with a value on both sides count, though that value may be a mere bound.
-fn keep_pairs<T>(baseline: &mut Vec<(u64, T)>, candidate: &mut Vec<(u64, T)>) {
-    let seeds = |side: &[(u64, T)]| side.iter().map(|(seed, _)| *seed).collect::<BTreeSet<u64>>();
-    let common = &seeds(baseline) & &seeds(candidate);
-    baseline.retain(|(seed, _)| common.contains(seed));
-    candidate.retain(|(seed, _)| common.contains(seed));
 }
 
 /// Whether two runs agree on all other axes.
@@ -219,21 +210,22 @@ impl<'e> Measured<'e> {
 
 impl<'e> Difference<'e> {
     fn new(candidate: &Measured<'e>, baseline: &Measured<'e>, censored: Censored) -> Self {
-        let (mut first, mut second) = (baseline.figures.clone(), candidate.figures.clone());
-        keep_pairs(&mut first.means, &mut second.means);
-        keep_pairs(&mut first.extents, &mut second.extents);
+        let (first, second) = (&baseline.figures, &candidate.figures);
+        let seeds = |side: &RunFigures| side.means.iter().map(|(seed, _)| *seed).collect::<BTreeSet<u64>>();
+        let pairs = seeds(first).intersection(&seeds(second)).count();
         let mean =
             |side: &RunFigures| mean(&side.means.iter().map(|(_, value)| *value).collect::<Vec<f64>>());
         Self {
             candidate: candidate.side,
             baseline: baseline.side,
-            pairs: first.means.len(),
-            left_out: candidate.seeds.union(&baseline.seeds).count() - first.means.len(),
-            candidate_mean: mean(&second),
-            baseline_mean: mean(&first),
+            pairs,
+            left_out: candidate.seeds.union(&baseline.seeds).count() - pairs,
+            sizes: [second.means.len(), first.means.len()],
+            candidate_mean: mean(second),
+            baseline_mean: mean(first),
             corrected_p: None,
             censored,
-            evidence: Evidence::new(&first, &second),
+            evidence: Evidence::new(first, second),
             standing: Standing::Untested,
         }
     }

@@ -76,14 +76,14 @@ impl<'e> Differences<'e> {
         let runs: Vec<&Run> = self.rows.iter().map(|row| row.candidate.run).collect();
         let other_axes = data.varying(&runs);
         let header = other_axes.iter().chain(&["baseline", "its mean", "difference", "change (%)", "p"]);
-        let most_pairs = self.most_pairs();
+        let usual_size = self.usual_size();
         let cells = |row: &Difference<'e>| {
             let labels = other_axes
                 .iter()
                 .copied()
                 .chain([self.asked.axis.as_str()])
                 .map(|axis| data.key(row.baseline.run, axis));
-            labels.map(str::to_owned).chain(row.figures(most_pairs, &self.scale)).map(Cell::from).collect()
+            labels.map(str::to_owned).chain(row.figures(usual_size, &self.scale)).map(Cell::from).collect()
         };
         let grid = Grid {
             title: format!("{} minus each baseline: {}", self.asked.candidate, self.heading),
@@ -95,8 +95,9 @@ impl<'e> Differences<'e> {
         grid.limited(ROWS_MAX, FILE)
     }
 
-    fn most_pairs(&self) -> Option<usize> {
-        self.rows.iter().map(|row| row.pairs).max()
+    /// The largest number of runs with a value that a side has.
+    fn usual_size(&self) -> Option<usize> {
+        self.rows.iter().flat_map(|row| row.sizes).max()
     }
 
     /// The values of the axis that have such a point, each once. `None` if there is none.
@@ -112,23 +113,20 @@ impl<'e> Differences<'e> {
     }
 
     fn note(&self, data: &Data<'e>) -> String {
-        let mut note = match self.most_pairs() {
+        let mut note = match self.usual_size() {
             None => format!(
                 "Nothing is compared: that needs runs of {} and of another value of {}.",
                 self.asked.candidate, self.asked.axis
             ),
-            Some(0) => "No seed has a value on both sides.".into(),
-            Some(1) => "A single pair of runs has no confidence interval.".into(),
-            Some(pairs) => format!(
-                "Mean over {pairs} pairs of runs with the same seed ± half the width of its 95 % confidence interval."
+            Some(0) => "No run has a value.".into(),
+            Some(1) => "A single run on each side has no confidence interval.".into(),
+            Some(runs) => format!(
+                "Difference of the means over {runs} runs ± half the width of its 95 % confidence interval."
             ),
         };
         note += &Evidence::note(&self.rows.iter().map(|row| row.evidence.clone()).collect::<Vec<_>>());
         if let Some(names) = self.sides_with(data, |side| side.aborted > 0) {
             note += &format!(" Some runs of {names} failed before their end, and have no value here.");
-        }
-        if self.rows.iter().any(|row| row.left_out > 0) {
-            note += " Seeds without a value on both sides are left out.";
         }
         if let Some(failed) = Failed::worst(self.rows.iter().filter_map(|row| row.censored.failed)) {
             note += &format!(" {MARK} {}", failed.note());
@@ -162,7 +160,7 @@ impl<'e> Differences<'e> {
         let contrast = row.evidence.contrast();
         record.extend(with_interval(contrast.map(|it| it.difference)));
         record.extend(with_interval(contrast.and_then(|it| it.ratio)));
-        record.extend([contrast.and_then(|it| it.p_value), row.corrected_p].map(number));
+        record.extend([row.evidence.p_value(), row.corrected_p].map(number));
         record.push(row.censored.count.to_string());
         record.push((row.candidate.violated + row.baseline.violated).to_string());
         record
@@ -171,14 +169,15 @@ impl<'e> Differences<'e> {
 
 impl Difference<'_> {
     /// The baseline's mean, the difference, the change and the p-value.
-    fn figures(&self, most_pairs: Option<usize>, scale: &Scale) -> [String; 4] {
+    fn figures(&self, usual_size: Option<usize>, scale: &Scale) -> [String; 4] {
         let contrast = self.evidence.contrast();
         let difference = contrast.map(|it| {
             let figure = self
                 .censored
                 .marked(measured(scale.value(it.difference.value), scale.interval(it.difference.interval)));
-            let has_all = self.left_out == 0 && Some(self.pairs) == most_pairs;
-            if has_all { figure } else { format!("{figure} (n = {})", self.pairs) }
+            let [own, other] = self.sizes;
+            let has_all = own == other && Some(own) == usual_size;
+            if has_all { figure } else { format!("{figure} (n = {own} and {other})") }
         });
         let change = contrast
             .and_then(|it| it.ratio)

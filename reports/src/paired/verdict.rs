@@ -16,6 +16,10 @@ enum Outcome {
     Loses,
     /// Nobody has won, or it is not known who.
     Stands(Standing),
+    /// The same for a figure that no seed changes, which needs no test.
+    StandsInEachRun(Standing),
+    /// The side that seems better, or either one if that is not known, has left clearly more of its work unfinished.
+    Unfinished,
     /// The sides define the metric differently.
     Unlike,
     /// The sides got different workloads.
@@ -74,16 +78,26 @@ impl<'e> Differences<'e> {
         if [row.candidate, row.baseline].iter().any(|side| side.is_unmeasured) && !row.censored.is_any() {
             return Outcome::Unmeasured;
         }
-        let (outcome, winner) = match (row.standing, self.asked.better) {
+        let [has_baseline_dropped, has_candidate_dropped] = row.evidence.has_dropped_more;
+        let (outcome, winner, has_winner_dropped) = match (row.standing, self.asked.better) {
             (Standing::Lower, Some(Direction::Lower)) | (Standing::Higher, Some(Direction::Higher)) => {
-                (Outcome::Wins, row.candidate)
+                (Outcome::Wins, row.candidate, has_candidate_dropped)
             }
-            (Standing::Lower | Standing::Higher, Some(_)) => (Outcome::Loses, row.baseline),
+            (Standing::Lower | Standing::Higher, Some(_)) => {
+                (Outcome::Loses, row.baseline, has_baseline_dropped)
+            }
+            (Standing::Lower | Standing::Higher, None) => {
+                (Outcome::Stands(row.standing), row.candidate, has_baseline_dropped || has_candidate_dropped)
+            }
             (standing, _) => return Outcome::Stands(standing),
         };
         // A side may owe its figure to the very thing that it does wrong, such as refusing the slow requests.
-        if winner.violated > 0 || row.censored.failed.is_some() {
+        if has_winner_dropped {
+            Outcome::Unfinished
+        } else if winner.violated > 0 || row.censored.failed.is_some() {
             Outcome::Stands(row.standing)
+        } else if row.evidence.is_fixed() {
+            Outcome::StandsInEachRun(row.standing)
         } else {
             outcome
         }
@@ -100,6 +114,14 @@ impl Outcome {
             }
             Self::Unmeasured => {
                 format!("cannot be ranked against {baselines}, because one side has no value")
+            }
+            Self::Unfinished => {
+                format!(
+                    "cannot be ranked against {baselines}, because one side leaves more of its work unfinished"
+                )
+            }
+            Self::StandsInEachRun(standing) => {
+                format!("{} in each run", Self::Stands(standing).clause(baselines))
             }
             Self::Loses => format!("loses to {baselines}"),
             Self::Stands(Standing::Lower) => format!("is lower than {baselines}"),

@@ -5,7 +5,7 @@
 
 use super::permutation::{confirmed, least_p_value};
 use super::student::two_sided;
-use super::{CONFIDENCE, Interval, SIGNIFICANCE, mean, standard_deviation, student_quantile};
+use super::{CONFIDENCE, Interval, PAIRS_MIN, SIGNIFICANCE, mean, standard_deviation, student_quantile};
 use seedbed_sort::ColdSort;
 use seedbed_sort::ordered::OrderedMap;
 
@@ -50,15 +50,15 @@ pub struct Contrast {
     pub difference: Estimate,
     /// The second by the first, unless the first is zero or below.
     pub ratio: Option<Estimate>,
-    /// The probability of a difference at least as large if the means are equal; `None` if a sample has one run only, or if
-    /// no run differs. It is significant only if a permutation test agrees, which takes at least six pairs.
+    /// The probability of a difference at least as large if the means are equal; `None` if the runs are too few for any
+    /// difference to be significant, if no run differs, or if each sample is constant. It is significant only if a permutation test agrees.
     pub p_value: Option<f64>,
     /// How both follow from the runs.
     pub test: Test,
 }
 
 /// Compares two samples, one value for each run; `None` if one is empty. `paired` says that runs with the same seed had
-/// the same random draws; then seeds that both samples have are compared in pairs, if that leaves out less than half.
+/// the same random draws; they are then compared in pairs, if both samples have the same seeds, and at least six. No run is left out.
 pub fn contrast(a: &[(u64, f64)], b: &[(u64, f64)], paired: bool) -> Option<Contrast> {
     Some(Sides::new(a, b, paired)?.contrast())
 }
@@ -86,9 +86,8 @@ impl Sides {
         let others: OrderedMap<u64, f64> = b.iter().copied().collect();
         let (mut first, mut second): (Vec<f64>, Vec<f64>) =
             a.iter().filter_map(|(seed, value)| Some((*value, *others.get(seed)?))).unzip();
-        // Pairing must not leave out the runs without which no test could tell a difference.
-        let keeps_enough = first.len() >= a.len().min(b.len()).clamp(2, super::PAIRS_MIN);
-        let is_paired = paired && keeps_enough && 2 * first.len() >= a.len().min(b.len());
+        // Only the seeds choose the test, never the values. All runs count, so that the difference is that of the printed means.
+        let is_paired = paired && first.len() >= PAIRS_MIN && [a.len(), b.len()] == [first.len(); 2];
         if !is_paired {
             [first, second] = [a, b].map(|side| side.iter().map(|(_, value)| *value).collect());
         }
@@ -106,22 +105,20 @@ impl Sides {
             test: if self.is_paired { Test::Paired { seeds: self.first.len() } } else { Test::Welch },
         };
         let Some(Spread { error, freedom }) = self.spread(1.0) else { return found };
-        let quantile = student_quantile(0.5 + CONFIDENCE / 2.0, freedom);
-        let mut reach = 0.0;
-        if !self.is_constant() {
-            found.p_value = Some(self.confirmed(two_sided(difference / error, freedom)));
-            reach = quantile * error;
-        } else if !self.is_tie() {
-            found.p_value = Some(self.least_p_value());
-        }
-        // A few runs may well agree by chance, and zeros say nothing about the size of a rare event.
-        let is_zero = |side: &[f64]| side.iter().all(|value| *value == 0.0);
-        if reach == 0.0 && (self.are_too_few() || is_zero(&self.first) && is_zero(&self.second)) {
+        if self.is_fixed() {
             return found;
         }
+        let quantile = student_quantile(0.5 + CONFIDENCE / 2.0, freedom);
+        let reach = if self.is_constant() { 0.0 } else { quantile * error };
+        found.p_value = match self.is_constant() {
+            _ if self.are_too_few() || self.is_tie() => None,
+            true => Some(self.least_p_value()),
+            false => Some(self.confirmed(two_sided(difference / error, freedom))),
+        };
         found.difference.interval = Some(Interval { low: difference - reach, high: difference + reach });
+        // Zeros say nothing about the size of a rare event.
         if let Some(ratio) = &mut found.ratio
-            && !is_zero(&self.second)
+            && self.second.iter().any(|value| *value != 0.0)
         {
             ratio.interval = self.fieller(ratio.value, quantile);
         }
@@ -130,7 +127,14 @@ impl Sides {
 
     /// Whether several runs all differ by the same amount, so that a t-test has nothing to say.
     pub(super) fn is_constant(&self) -> bool {
-        self.spread(1.0).is_some_and(|spread| spread.error <= self.noise)
+        self.is_fixed() || self.spread(1.0).is_some_and(|spread| spread.error <= self.noise)
+    }
+
+    /// Whether each side has one value in all its runs. The seeds then repeat one observation, which has no error to estimate.
+    pub(super) fn is_fixed(&self) -> bool {
+        let is_fixed =
+            |side: &[f64]| side.len() > 1 && side.iter().all(|it| (it - side[0]).abs() <= self.noise);
+        is_fixed(&self.first) && is_fixed(&self.second)
     }
 
     pub(super) fn is_tie(&self) -> bool {
@@ -263,11 +267,15 @@ mod tests {
     }
 
     #[test]
-    fn only_common_seeds_are_pairs() {
+    fn only_six_or_more_equal_seeds_are_pairs() {
         let shifted: Vec<(u64, f64)> = SECOND.iter().zip(100..).map(|(value, seed)| (seed, *value)).collect();
         assert_eq!(contrast(&seeded(&FIRST), &shifted, true).unwrap().test, Test::Welch);
-        let found = contrast(&seeded(&FIRST), &seeded(&SECOND[..6]), true).unwrap();
-        assert_eq!(found.test, Test::Paired { seeds: 6 });
+        for (first, second, test) in
+            [(10, 6, Test::Welch), (6, 6, Test::Paired { seeds: 6 }), (5, 5, Test::Welch)]
+        {
+            let found = contrast(&seeded(&FIRST[..first]), &seeded(&SECOND[..second]), true).unwrap();
+            assert_eq!(found.test, test);
+        }
         assert_eq!(contrast(&[], &shifted, true), None);
     }
 
@@ -282,7 +290,7 @@ mod tests {
 
     #[test]
     fn the_interval_of_a_ratio_ends_where_that_of_the_difference_reaches_zero() {
-        let (first, second) = ([9.0, 2.0, 6.0, 5.0, 3.0], seeded(&[3.0, 1.0, 4.0, 1.0, 5.0]));
+        let (first, second) = ([9.0, 2.0, 6.0, 5.0, 3.0, 7.0], seeded(&[3.0, 1.0, 4.0, 1.0, 5.0, 2.0]));
         let ratio = contrast(&seeded(&first), &second, true).unwrap().ratio.unwrap().interval.unwrap();
         let ends = |factor: f64| {
             contrast(&seeded(&first.map(|it| it * factor)), &second, true)
@@ -305,11 +313,13 @@ mod tests {
             assert_eq!(of(&SECOND, &[0.0; 10], paired).ratio.unwrap().interval, None);
             assert_eq!(of(&[0.0; 10], &[0.0; 10], paired).difference.interval, None);
         }
-        // Two of 2^n signs, or of the 20 ways to choose three runs of six.
-        assert_eq!(of(&[0.1, 0.3], &[0.3, 0.5], true).p_value, Some(0.5));
-        assert_eq!(of(&[0.0; 4], &[1.0, 1.0, 1.0, 1.1], true).p_value, Some(0.125));
-        assert_eq!(of(&[0.0; 6], &[1.0; 6], true).p_value, Some(0.03125));
-        assert_eq!(of(&[0.0, 0.1, 0.2], &[9.0, 9.1, 9.2], false).p_value, Some(0.1));
+        // Even the clearest of the 20 ways to choose three runs of six has a p of 0.1.
+        assert_eq!(of(&[0.0, 0.1, 0.2], &[9.0, 9.1, 9.2], false).p_value, None);
+        // Two of 2^6 signs.
+        let varying = [0.1, 0.3, 0.2, 0.5, 0.7, 0.4];
+        assert_eq!(of(&varying, &varying.map(|it| it + 0.2), true).p_value, Some(0.03125));
+        let fixed = of(&[2.0; 10], &[3.0; 10], true);
+        assert_eq!((fixed.difference, fixed.p_value), (Estimate { value: 1.0, interval: None }, None));
     }
 
     #[test]

@@ -7,8 +7,11 @@ use std::sync::Arc;
 use seedbed_sort::ordered::OrderedMap;
 
 use super::contrast::Sides;
-use super::{Contrast, SIGNIFICANCE, Test, family, holm, mean, smirnov};
+use super::{Contrast, SEEDS_MIN, SIGNIFICANCE, Test, family, holm, mean, smirnov};
 use crate::formula::Extent;
+
+/// A side has left clearly more work unfinished only if its share is larger by this much.
+const UNFINISHED_GAP_MIN: f64 = 0.01;
 
 /// The figure of each run of one side, with its seed.
 #[derive(Clone, Debug)]
@@ -19,6 +22,8 @@ pub(crate) struct RunFigures {
     pub(crate) extents: Vec<(u64, Extent)>,
     /// Whether a seed names one run only, so that runs can be paired.
     pub(crate) is_one_point: bool,
+    /// The share of its work that each run has not finished. It is empty if that cannot improve the figure.
+    pub(crate) unfinished: Vec<(u64, f64)>,
 }
 
 /// What the runs of two sides prove about the second mean less the first.
@@ -26,16 +31,29 @@ pub(crate) struct RunFigures {
 pub(crate) struct Evidence {
     /// The difference without the censored values.
     pub(crate) of_finished: Option<Contrast>,
-    /// The difference if all censored values work against it. `None` if they allow both signs.
-    least: Option<Contrast>,
-    /// The values behind these two, for the test of a whole family.
-    finished_sides: Option<Arc<Sides>>,
-    least_sides: Option<Arc<Sides>>,
-    is_censored: bool,
-    /// Whether all runs differ by the same amount.
-    is_constant: bool,
+    /// The difference nearest to zero that the censored values allow. `None` if they allow both signs.
+    bound: Option<f64>,
+    is_withheld: bool,
+    /// What both the p-value and the standing follow from.
+    tested: Option<Tested>,
+    /// For each side, whether it has left clearly more of its work unfinished than the other. It then wins nothing.
+    pub(crate) has_dropped_more: [bool; 2],
     /// The standing unless the difference is significant.
     otherwise: Standing,
+}
+
+/// The values of two sides, and their test.
+#[derive(Clone, Debug, PartialEq)]
+struct Tested {
+    sides: Arc<Sides>,
+    contrast: Contrast,
+}
+
+/// One comparison of a family, corrected for their number.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Judged {
+    pub(crate) p_value: Option<f64>,
+    pub(crate) standing: Standing,
 }
 
 /// Where the second side stands against the first.
@@ -64,86 +82,140 @@ impl RunFigures {
     }
 }
 
+impl Tested {
+    fn new(first: &[(u64, f64)], second: &[(u64, f64)], paired: bool) -> Option<Self> {
+        let sides = sides(first, second, paired)?;
+        Some(Self { contrast: sides.contrast(), sides: Arc::new(sides) })
+    }
+
+    /// The test if all censored values work against the difference. `None` if they allow both signs.
+    fn at_worst(first: &RunFigures, second: &RunFigures, paired: bool) -> Option<Self> {
+        let ends = |side: &RunFigures, end: fn(&Extent) -> f64| -> Option<Vec<(u64, f64)>> {
+            side.extents.iter().map(|(seed, it)| end(it).is_finite().then(|| (*seed, end(it)))).collect()
+        };
+        let lowest = || Self::new(&ends(first, |it| it.high)?, &ends(second, |it| it.low)?, paired);
+        let highest = || Self::new(&ends(first, |it| it.low)?, &ends(second, |it| it.high)?, paired);
+        lowest().filter(|it| it.difference() > 0.0).or_else(|| highest().filter(|it| it.difference() < 0.0))
+    }
+
+    const fn difference(&self) -> f64 {
+        self.contrast.difference.value
+    }
+
+    /// The standing unless the p-value is significant.
+    fn standing_without_p(&self) -> Standing {
+        let sides = &self.sides;
+        let by_sign = |lower, higher| if self.difference() < 0.0 { lower } else { higher };
+        if sides.sizes().contains(&1) {
+            Standing::Untested
+        } else if sides.is_tie() {
+            Standing::Equal
+        } else if sides.is_fixed() && !sides.are_too_few() {
+            by_sign(Standing::Lower, Standing::Higher)
+        } else if sides.are_too_few() && self.difference() != 0.0 {
+            by_sign(Standing::SeenLower, Standing::SeenHigher)
+        } else {
+            Standing::Unclear
+        }
+    }
+}
+
 impl Evidence {
     pub(crate) fn new(first: &RunFigures, second: &RunFigures) -> Self {
         let paired = first.is_one_point && second.is_one_point;
         let is_censored = !first.extents.is_empty()
             && !second.extents.is_empty()
             && !first.extents.iter().chain(&second.extents).all(|(_, extent)| extent.is_exact());
-        let finished_sides = sides(&first.means, &second.means, paired).map(Arc::new);
-        let of_finished = finished_sides.as_deref().map(Sides::contrast);
-        let mut tested = finished_sides.clone();
-        let mut least = of_finished;
-        if is_censored {
-            let ends = |side: &RunFigures, end: fn(&Extent) -> f64| -> Option<Vec<(u64, f64)>> {
-                side.extents.iter().map(|(seed, it)| end(it).is_finite().then(|| (*seed, end(it)))).collect()
-            };
-            let lowest = || sides(&ends(first, |it| it.high)?, &ends(second, |it| it.low)?, paired);
-            let highest = || sides(&ends(first, |it| it.low)?, &ends(second, |it| it.high)?, paired);
-            tested = lowest()
-                .filter(|it| it.means[1] > it.means[0])
-                .or_else(|| highest().filter(|it| it.means[1] < it.means[0]))
-                .map(Arc::new);
-            least = tested.as_deref().map(Sides::contrast);
-        }
-        let is_constant = tested.as_deref().is_some_and(Sides::is_constant);
-        let otherwise = match tested.as_deref() {
+        let finished = Tested::new(&first.means, &second.means, paired);
+        let of_finished = finished.as_ref().map(|it| it.contrast);
+        let at_worst = if is_censored { Tested::at_worst(first, second, paired) } else { finished.clone() };
+        let bound = at_worst.as_ref().map(Tested::difference);
+        // The finished values stand for all only if each run has some, and the censored ones cannot reverse their difference.
+        let finished = finished.zip(at_worst.as_ref()).and_then(|(finished, at_worst)| {
+            let has_all_runs = finished.sides.sizes() == at_worst.sides.sizes();
+            (has_all_runs && finished.difference() * at_worst.difference() > 0.0).then_some(finished)
+        });
+        let is_withheld = is_censored && finished.is_none();
+        let tested = match (finished, at_worst) {
+            // Censored values that can only widen the difference do not speak against it, however much they vary.
+            (Some(finished), Some(at_worst))
+                if at_worst.difference().abs() >= finished.difference().abs()
+                    || finished.contrast.p_value > at_worst.contrast.p_value =>
+            {
+                Some(finished)
+            }
+            (_, at_worst) => at_worst,
+        };
+        let otherwise = match &tested {
+            Some(tested) => tested.standing_without_p(),
             None if is_censored => Standing::Open,
             None => Standing::Untested,
-            Some(it) if it.sizes().contains(&1) => Standing::Untested,
-            Some(it) if it.is_tie() => Standing::Equal,
-            Some(it) if !(it.are_too_few() || it.is_constant()) || it.means[1] == it.means[0] => {
-                Standing::Unclear
-            }
-            Some(it) if it.means[1] < it.means[0] => Standing::SeenLower,
-            Some(_) => Standing::SeenHigher,
         };
-        Self { of_finished, least, finished_sides, least_sides: tested, is_censored, is_constant, otherwise }
+        let has_dropped_more = has_dropped_more(first, second, paired);
+        Self { of_finished, bound, is_withheld, tested, has_dropped_more, otherwise }
     }
 
-    /// The difference of the finished values, unless the censored ones could reverse its sign.
+    /// The difference of the finished values, unless it is withheld.
     pub(crate) fn contrast(&self) -> Option<Contrast> {
-        let found = self.of_finished?;
-        (!self.is_censored || self.bound()? * found.difference.value > 0.0).then_some(found)
+        let found = self.of_finished.filter(|_| !self.is_withheld)?;
+        Some(Contrast { p_value: self.p_value(), ..found })
+    }
+
+    /// Before any correction. If the difference is withheld, it is that of the bound.
+    pub(crate) fn p_value(&self) -> Option<f64> {
+        self.tested.as_ref()?.contrast.p_value
+    }
+
+    pub(crate) fn test(&self) -> Option<Test> {
+        Some(self.tested.as_ref()?.contrast.test)
     }
 
     /// Whether censored values leave at most a bound of the difference.
-    pub(crate) fn is_withheld(&self) -> bool {
-        self.is_censored && self.contrast().is_none()
+    pub(crate) const fn is_withheld(&self) -> bool {
+        self.is_withheld
     }
 
     /// The difference nearest to zero that the censored values allow, unless that is zero.
-    pub(crate) fn bound(&self) -> Option<f64> {
-        self.least.map(|least| least.difference.value)
+    pub(crate) const fn bound(&self) -> Option<f64> {
+        self.bound
     }
 
-    /// The p-value of each of a family of comparisons, corrected for their number.
-    pub(crate) fn p_values(all: &[Self]) -> Vec<Option<f64>> {
-        let of_t_tests = Self::holm(all, |it| it.contrast()?.p_value);
-        confirmed_together(of_t_tests, all.iter().map(|it| it.finished_sides.as_deref()))
+    /// Whether each side has one value in all its runs, so that a standing has no p-value.
+    pub(crate) fn is_fixed(&self) -> bool {
+        self.tested_sides().is_some_and(Sides::is_fixed)
     }
 
-    /// Holm's correction of the t-tests. A constant difference passes any t-test, so it must not fare worse than a noisy one.
-    fn holm(all: &[Self], p_value: fn(&Self) -> Option<f64>) -> Vec<Option<f64>> {
-        let corrected = holm(&all.iter().map(p_value).collect::<Vec<_>>());
+    fn tested_sides(&self) -> Option<&Sides> {
+        self.tested.as_ref().map(|tested| &*tested.sides)
+    }
+
+    /// The p-value and the standing of each of a family of comparisons.
+    pub(crate) fn judge(all: &[Self]) -> Vec<Judged> {
+        let corrected = confirmed_together(Self::holm(all), all.iter().map(Self::tested_sides));
         all.iter()
             .zip(corrected)
-            .map(|(it, corrected)| if it.is_constant { p_value(it) } else { corrected })
+            .map(|(it, p_value)| Judged { p_value, standing: it.standing(p_value) })
             .collect()
     }
 
-    /// The standing of each of a family of comparisons, corrected for their number.
-    pub(crate) fn standings(all: &[Self]) -> Vec<Standing> {
-        let of_t_tests = Self::holm(all, |it| it.least?.p_value);
-        let corrected = confirmed_together(of_t_tests, all.iter().map(|it| it.least_sides.as_deref()));
-        all.iter().zip(corrected).map(|(evidence, p)| evidence.standing(p)).collect()
+    /// Holm's correction of the t-tests. A constant difference passes any t-test, so it must not fare worse than a noisy one.
+    fn holm(all: &[Self]) -> Vec<Option<f64>> {
+        let corrected = holm(&all.iter().map(Self::p_value).collect::<Vec<_>>());
+        all.iter()
+            .zip(corrected)
+            .map(|(it, corrected)| if it.is_constant() { it.p_value() } else { corrected })
+            .collect()
+    }
+
+    fn is_constant(&self) -> bool {
+        self.tested_sides().is_some_and(Sides::is_constant)
     }
 
     /// The standing if the sides are the extremes of `count` candidates. Any two might have been, so Bonferroni's correction applies.
     /// The permutation test includes all pairs of `candidates`, which may be a sample of them.
     pub(crate) fn standing_among(&self, count: usize, candidates: &[RunFigures]) -> Standing {
-        let pairs = if self.is_constant { 1 } else { count * (count - 1) / 2 };
-        let of_t_test = self.least.and_then(|least| Some(least.p_value? * pairs as f64));
+        let pairs = if self.is_constant() { 1 } else { count * (count - 1) / 2 };
+        let of_t_test = self.p_value().map(|p| p * pairs as f64);
         let mut others = Vec::new();
         for (at, one) in candidates.iter().enumerate() {
             let with =
@@ -152,7 +224,7 @@ impl Evidence {
         }
         // Only the first p-value is wanted, so the others count as tests that have found nothing.
         let p_values = [of_t_test].into_iter().chain(others.iter().map(|_| Some(1.0))).collect();
-        let family = [self.least_sides.as_deref()].into_iter().chain(others.iter().map(Some));
+        let family = [self.tested_sides()].into_iter().chain(others.iter().map(Some));
         self.standing(confirmed_together(p_values, family)[0])
     }
 
@@ -166,23 +238,26 @@ impl Evidence {
 
     /// How to read the p-values and intervals of a family of comparisons. Each sentence follows a blank.
     pub(crate) fn note(all: &[Self]) -> String {
-        let found = || all.iter().filter_map(Self::contrast);
-        let tested = || found().filter(|it| it.p_value.is_some());
-        let pairs = tested().filter_map(|it| match it.test {
-            Test::Paired { seeds } => Some(seeds),
-            Test::Welch => None,
-        });
+        let tested = || {
+            all.iter().filter_map(|it| Some(it.tested.as_ref()?.contrast)).filter(|it| it.p_value.is_some())
+        };
+        let mut pairs: Vec<usize> = tested()
+            .filter_map(|it| match it.test {
+                Test::Paired { seeds } => Some(seeds),
+                Test::Welch => None,
+            })
+            .collect();
+        pairs.dedup();
         let is_overruled = |it: Contrast| {
             it.p_value >= Some(SIGNIFICANCE)
                 && it.difference.interval.is_none_or(|ends| ends.low * ends.high > 0.0)
         };
-        let test = match (pairs.max(), tested().any(|it| it.test == Test::Welch)) {
+        let test = match (pairs.as_slice(), tested().any(|it| it.test == Test::Welch)) {
             _ if tested().all(is_overruled) => "permutation test".into(),
-            (Some(most), false) => format!("Student's t-test of {most} pairs of runs with the same seed"),
-            (Some(_), true) => {
-                "Student's t-test of pairs of runs with the same seed, or Welch's where there are none".into()
-            }
-            (None, _) => "Welch's t-test".into(),
+            ([], _) => "Welch's t-test of all runs".into(),
+            ([count], false) => format!("Student's t-test of {count} pairs of runs with the same seed"),
+            (_, false) => "Student's t-test of pairs of runs with the same seed".into(),
+            (_, true) => "Student's t-test of pairs of runs with the same seed, or Welch's where not all runs form pairs".into(),
         };
         let mut note = match tested().count() {
             0 => String::new(),
@@ -192,20 +267,31 @@ impl Evidence {
         if tested().any(is_overruled) && !tested().all(is_overruled) {
             note += " Where a permutation test does not confirm a difference, p is from that test.";
         }
-        if Self::p_values(all) != Self::holm(all, |it| it.contrast()?.p_value) {
+        if Self::judge(all).iter().map(|it| it.p_value).ne(Self::holm(all)) {
             note += " Where a permutation test of all rows together does not confirm a difference, p is from that test (Westfall and Young). It may need eight seeds.";
         }
-        if tested().any(is_overruled) {
-            note += " A p below 0.05 needs six pairs that differ, or four unpaired runs on each side.";
+        let sides = || all.iter().filter_map(Self::tested_sides);
+        if sides().any(|it| it.are_too_few() || it.sizes().contains(&1)) {
+            note += &format!(" A p needs {SEEDS_MIN} seeds with a value on each side.");
         }
-        if found().any(|it| it.difference.interval.is_some_and(|ends| ends.low == ends.high)) {
-            note += " ± 0: all runs differ by the same amount, perhaps because the seed changes nothing that matters; any p is then from a permutation test instead.";
+        if sides().any(|it| it.is_fixed() && !it.is_tie() && !it.are_too_few()) {
+            note += " A figure that no seed changes has no interval and no p.";
+        }
+        if sides().any(|it| it.is_constant() && !it.is_fixed()) {
+            note += " ± 0: all pairs differ by the same amount; any p is then that of the sign test.";
         }
         if all.iter().any(Self::is_withheld) {
-            note += " Where censored values could reverse a difference, it is open or only bounded, and has no p.";
+            note += " Where censored values leave only a bound of a difference, p is that of the bound. Where they could reverse it, it is open.";
         }
         note
     }
+}
+
+/// For each side, whether its share of unfinished work is larger by more than a trifle, unless a test shows that this may be chance.
+fn has_dropped_more(first: &RunFigures, second: &RunFigures, paired: bool) -> [bool; 2] {
+    let Some(shares) = Tested::new(&first.unfinished, &second.unfinished, paired) else { return [false; 2] };
+    let may_be_chance = shares.contrast.p_value.is_some_and(|p| p >= SIGNIFICANCE);
+    [-1.0, 1.0].map(|sign| sign * shares.difference() >= UNFINISHED_GAP_MIN && !may_be_chance)
 }
 
 /// The corrected p-values of a family. One that is significant gives way to that of the family's permutation test, if this is not.
@@ -246,9 +332,14 @@ mod tests {
 
     /// A comparison of runs that differ by these amounts.
     fn with_differences(differences: impl Iterator<Item = f64>) -> Evidence {
-        let side = |means: Vec<(u64, f64)>| RunFigures { means, extents: Vec::new(), is_one_point: true };
+        let side =
+            |means| RunFigures { means, extents: Vec::new(), is_one_point: true, unfinished: Vec::new() };
         let second = side((0..).zip(differences).collect());
         Evidence::new(&side(second.means.iter().map(|(seed, _)| (*seed, 0.0)).collect()), &second)
+    }
+
+    fn standings(all: &[Evidence]) -> Vec<Standing> {
+        Evidence::judge(all).iter().map(|it| it.standing).collect()
     }
 
     fn noise(address: u64) -> f64 {
@@ -266,7 +357,7 @@ mod tests {
                     with_differences(addresses.map(|address| coin(address) + noise_share * noise(address)))
                 };
                 let rows: Vec<Evidence> = (0..10).map(row).collect();
-                Evidence::p_values(&rows).iter().flatten().any(|p| *p < SIGNIFICANCE)
+                Evidence::judge(&rows).iter().filter_map(|it| it.p_value).any(|p| p < SIGNIFICANCE)
             };
             let false_winners = (0..200).filter(has_winner).count();
             assert!(false_winners <= 18, "{false_winners}");
@@ -279,14 +370,14 @@ mod tests {
             with_differences((0..10).map(|seed| 100.0 + noise(seed))),
             with_differences([3.0; 2].into_iter()),
         ];
-        assert_eq!(Evidence::standings(&rows), [Standing::Higher, Standing::SeenHigher]);
+        assert_eq!(standings(&rows), [Standing::Higher, Standing::SeenHigher]);
     }
 
     #[test]
     fn six_seeds_still_find_each_clear_difference_of_a_table() {
         let row =
             |row: u64| with_differences((0..6).map(|seed| 100.0 * (row % 2) as f64 + noise(row * 10 + seed)));
-        let standings = Evidence::standings(&(0..10).map(row).collect::<Vec<_>>());
+        let standings = standings(&(0..10).map(row).collect::<Vec<_>>());
         assert_eq!(standings, [Standing::Unclear, Standing::Higher].repeat(5));
     }
 }

@@ -45,6 +45,8 @@ pub(crate) const CONFIDENCE: f64 = 0.95;
 const SIGNIFICANCE: f64 = 0.05;
 /// With fewer pairs of runs, no permutation test reaches that level.
 pub(crate) const PAIRS_MIN: usize = 6;
+/// The same for two sides with this many unpaired runs each.
+const SEEDS_MIN: usize = 4;
 
 /// Random bits that depend only on a number: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
 pub(crate) fn scrambled(number: u64) -> u64 {

@@ -141,7 +141,7 @@ fn all_runs_are_taken_together_where_the_sweeps_differ() {
 #[test]
 fn a_key_that_tells_the_sides_apart_leaves_the_others_to_match() {
     let side = |loss: &str, factor| {
-        let mut side = experiment(&[[loss, "3"], [loss, "5"]], 4, factor);
+        let mut side = experiment(&[[loss, "3"], [loss, "5"]], 6, factor);
         side.about.push(About {
             section: Section::Setup,
             key: "network".into(),
@@ -151,7 +151,7 @@ fn a_key_that_tells_the_sides_apart_leaves_the_others_to_match() {
     };
     let compared = compare(&[&side("0.1", 1.0), &side("0.2", 2.0)]).unwrap();
     assert_eq!(compared.keys, ["nodes"]);
-    assert!(compared.rows.iter().all(|row| row.differences[0].contrast.test == Test::Paired { seeds: 4 }));
+    assert!(compared.rows.iter().all(|row| row.differences[0].contrast.test == Test::Paired { seeds: 6 }));
     let terminal = compared.terminal(120);
     assert!(
         terminal.contains("network: A loses 0.1 | B loses 0.2") && !terminal.contains("pooled"),

@@ -1,5 +1,6 @@
 //! Reports as their readers meet them, from tables to pages and charts.
 
+mod agreement;
 mod charts;
 mod compare;
 mod compute;

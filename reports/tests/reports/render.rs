@@ -403,14 +403,14 @@ fn a_candidate_is_compared_with_each_baseline_in_pairs() {
     assert!(render(&dir).unwrap().terminal(100).contains("1.58 ± 0.88"));
     let read = |name: &str| std::fs::read_to_string(dir.join(name)).unwrap();
     let tables = read("tables.md");
-    assert!(tables.contains("| a | old | 0.75 | 1.58 ± 0.88 |") && tables.contains("| 0.0028 |"), "{tables}");
-    assert!(tables.contains("| b | old | 0.975 | 0 (n = 4) |") && tables.contains("left out"), "{tables}");
+    assert!(tables.contains("| a | old | 0.75 | 1.58 ± 0.88 |") && tables.contains("| 0.0057 |"), "{tables}");
+    assert!(tables.contains("| b | old | 0.975 | 1.4 ± 1.6 (n = 10 and 4) |"), "{tables}");
     assert!(read("tables.tex").contains("\\label{tab:trial-sleep}"));
     let differences = read("differences.csv");
     assert_eq!(differences.lines().count(), 3, "wards are not compared with each other: {differences}");
     assert!(differences.contains(",0.70011") && differences.contains(",2.45988"), "{differences}");
 
-    // A run that has panicked gives no pair, and a wrong one is named.
+    // A run that has panicked gives no value, and a wrong one is named.
     for (run, check) in [(0, "agreement"), (10, "no-panic")] {
         experiment.runs[run].verdict = Verdict::Violated;
         experiment.runs[run].violated = vec![check.into()];
@@ -420,7 +420,7 @@ fn a_candidate_is_compared_with_each_baseline_in_pairs() {
     std::fs::write(dir.join("comparisons.csv"), formulas).unwrap();
     render(&dir).unwrap();
     let tables = read("tables.md");
-    for part in ["(n = 9)", "runs of new failed", "runs of old violate"] {
+    for part in ["(n = 9 and 10)", "runs of new failed", "runs of old violate"] {
         assert!(tables.contains(part), "{part}: {tables}");
     }
     assert_eq!(read("tables.tex").matches("\\label{tab:trial-sleep-2}").count(), 1);

@@ -80,9 +80,9 @@ fn paired(name: &str, experiment: &Experiment, metric: &str, better: &str) -> Pa
 }
 
 #[test]
-fn a_difference_has_a_p_value_only_if_censored_values_cannot_reverse_it() {
+fn a_difference_is_given_only_if_censored_values_cannot_reverse_it() {
     let many = |open| Policy { finished: 199, open, ..QUICK };
-    for (candidate, metric, has_p, said) in [
+    for (candidate, metric, is_given, said) in [
         (QUICK, "response_s", true, "quick wins against fair"),
         (STARVES, "response_s", false, "starves loses to fair"),
         (STARVES, "response_s.mean", false, "≥ 7*"),
@@ -99,9 +99,11 @@ fn a_difference_has_a_p_value_only_if_censored_values_cannot_reverse_it() {
         let dir = paired("sign", &experiment(&[candidate, FAIR]), metric, "lower");
         let terminal = render_csv(&dir).unwrap().terminal(300);
         assert!(terminal.contains(said), "{metric}, {said}: {terminal}");
-        for column in ["difference", "ratio", "p", "p_holm"] {
-            assert_eq!(!field(&dir, "differences.csv", column).is_empty(), has_p, "{column}: {terminal}");
+        for column in ["difference", "ratio"] {
+            assert_eq!(!field(&dir, "differences.csv", column).is_empty(), is_given, "{column}: {terminal}");
         }
+        let is_open = terminal.contains("open*");
+        assert_eq!(field(&dir, "differences.csv", "p_holm").is_empty(), is_open, "{terminal}");
     }
 }
 
@@ -120,8 +122,8 @@ fn a_winner_needs_a_direction_a_difference_and_sound_runs() {
     // One pair of eight differs, so t = 1.
     experiment.runs[16].values = sample_values(&[2.0], &[]).into();
     says(&experiment, "lower", "does not clearly differ from twin");
-    experiment.runs.retain(|run| run.seed < 5);
-    experiment.samples.retain(|sample| sample.seed < 5);
+    experiment.runs.retain(|run| run.seed < 3);
+    experiment.samples.retain(|sample| sample.seed < 3);
     says(&experiment, "higher", "quick had a lower mean than fair and twin, in too few runs");
     experiment.runs.retain(|run| run.seed == 1);
     experiment.samples.retain(|sample| sample.seed == 1);
@@ -153,7 +155,7 @@ fn answer_tables_and_chart_take_the_median_together() {
     let tables = read(&dir, "tables.md");
     let medians = tables.lines().filter(|line| line.starts_with("| fair") && line.contains("median"));
     assert_eq!(medians.count(), 2, "{tables}");
-    assert!(tables.contains("| starves | ≥ 7\\* |"), "{tables}");
+    assert!(tables.contains("| starves | ≥ 7\\* (p \\< 0.0001) |"), "{tables}");
     assert!(read(&dir, "charts/overview.svg").contains("are medians"));
 }
 
@@ -194,9 +196,10 @@ fn folders_are_compared_by_the_same_rule() {
     );
     let dir = fair.join("diff");
     compared.write(&dir).unwrap();
-    for column in ["difference", "ratio", "p", "p_corrected", "ks_p"] {
+    for column in ["difference", "ratio", "ks_p"] {
         assert_eq!(field(&dir, "diff.csv", column), "", "{column}");
     }
+    assert!(field(&dir, "diff.csv", "p_corrected").parse::<f64>().unwrap() < 0.05);
 }
 
 #[test]
@@ -234,4 +237,16 @@ fn few_common_seeds_do_not_hide_a_difference() {
     };
     let found = stats::contrast(&side(0, 10.0), &side(5, 20.0), true).unwrap();
     assert!(found.p_value.unwrap() < 0.001, "{found:?}");
+}
+
+/// The censored values are all on the slower side, and vary far more than the others.
+#[test]
+fn censored_values_that_widen_a_difference_do_not_hide_it() {
+    let mut slow = experiment(&[FAIR]);
+    slow.samples.push(Sample { point: 0, seed: 0, metric: "response_s".into(), value: 9e3, censored: true });
+    slow.runs[0].values = sample_values(&[2.7; 10], &[9e3]).into();
+    let compared = compare(&[&written("slow", &slow), &written("quick", &experiment(&[QUICK]))]).unwrap();
+    let terminal = compared.terminal(300);
+    assert!(compared.rows[0].differences[0].corrected.unwrap() < 0.001, "{terminal}");
+    assert!(terminal.contains("B is lower than A in response_s."), "{terminal}");
 }

@@ -1,0 +1,146 @@
+//! Work that was dropped or left open. A side that does less needs less time, traffic and energy, and that is no gain.
+
+use crate::chart::grouped;
+use crate::data::Data;
+use crate::failures::{self, percentage};
+use crate::rows::{Role, Run, Value};
+
+/// The metrics that count the work itself. Dropping work cannot make them look better.
+const COUNTS_OF_WORK: [&str; 12] = [
+    "answered",
+    "cancelled",
+    "commands",
+    "failed",
+    "failed_tasks",
+    "late",
+    "late_share",
+    "open",
+    "open_commands",
+    "submitted",
+    "validated",
+    "workflows_failed",
+];
+
+/// The answer mentions work that has failed or was cancelled from this share on.
+const DROPPED_SHARE_MIN: f64 = 0.01;
+/// Any steady load leaves some work open, so the answer mentions that only from this share on.
+const OPEN_SHARE_MIN: f64 = 0.1;
+/// A load with only a few commands at a time has that many open at its end.
+const OPEN_PER_RUN_MAX: f64 = 3.0;
+
+#[derive(Clone, Copy)]
+enum Kind {
+    Tasks,
+    Commands,
+}
+
+/// The work of one kind in some runs.
+#[derive(Default)]
+struct Work {
+    all: f64,
+    failed: f64,
+    cancelled: f64,
+    open: f64,
+}
+
+impl Work {
+    fn of<'e>(kind: Kind, data: &Data<'e>, runs: &[&'e Run]) -> Self {
+        let total = |name: &str| {
+            let number = |run: &&'e Run| match data.value(run, name) {
+                Value::Number(number) => *number,
+                _ => 0.0,
+            };
+            runs.iter().map(number).sum::<f64>()
+        };
+        match kind {
+            Kind::Tasks if data.metric("failed_tasks").is_none() => Self::default(),
+            Kind::Tasks => Self {
+                all: total("submitted"),
+                failed: total("failed_tasks"),
+                cancelled: total("cancelled"),
+                open: total("open"),
+            },
+            Kind::Commands => Self {
+                all: total("commands"),
+                failed: total("failed"),
+                cancelled: 0.0,
+                // The clients' metric has its longer name if the protocol has taken the short one.
+                open: total(if data.metric("open_commands").is_some() { "open_commands" } else { "open" }),
+            },
+        }
+    }
+
+    fn unfinished_share(&self) -> Option<f64> {
+        (self.all > 0.0).then(|| ((self.failed + self.cancelled + self.open) / self.all).min(1.0))
+    }
+
+    fn is_notable(&self, kind: Kind, runs: usize) -> bool {
+        let is_much_open =
+            self.open >= OPEN_SHARE_MIN * self.all && self.open > OPEN_PER_RUN_MAX * runs as f64;
+        // Failed commands have their own sentence, with the reason.
+        let is_much_dropped =
+            matches!(kind, Kind::Tasks) && self.failed + self.cancelled >= DROPPED_SHARE_MIN * self.all;
+        self.all > 0.0 && (is_much_open || is_much_dropped)
+    }
+
+    /// `12 failed, 3 open at the end`.
+    fn counts(&self) -> String {
+        let counts = [(self.failed, "failed"), (self.cancelled, "cancelled"), (self.open, "open at the end")];
+        let counts = counts.into_iter().filter(|(count, _)| *count > 0.0);
+        counts
+            .map(|(count, what)| format!("{} {what}", grouped(&count.to_string())))
+            .collect::<Vec<_>>()
+            .join(", ")
+    }
+}
+
+/// The share of its work that each run has not finished, with its seed. It is empty unless one of `metrics` is a figure of a whole run.
+pub(crate) fn shares<'e>(metrics: &[&str], data: &Data<'e>, runs: &[&'e Run]) -> Vec<(u64, f64)> {
+    if !metrics.iter().any(|metric| is_of_whole_run(metric, data)) {
+        return Vec::new();
+    }
+    let of_run = |run: &&'e Run| {
+        let shares =
+            [Kind::Tasks, Kind::Commands].map(|kind| Work::of(kind, data, &[run]).unfinished_share());
+        Some((run.seed, shares.into_iter().flatten().reduce(f64::max)?))
+    };
+    runs.iter().filter_map(of_run).collect()
+}
+
+/// A metric with many values in a run has censored ones for its unfinished work instead.
+fn is_of_whole_run(metric: &str, data: &Data<'_>) -> bool {
+    let stem = metric.rsplit_once('.').and_then(|(stem, _)| data.metric(stem));
+    data.metric(metric).is_some_and(|column| column.role == Role::Metric)
+        && stem.is_none_or(|stem| stem.role != Role::Sample)
+        && !COUNTS_OF_WORK.contains(&metric)
+}
+
+/// The line beside the answer. `None` if nearly all work was finished.
+pub(crate) fn sentences(data: &Data<'_>) -> Option<String> {
+    let of_kinds = [Kind::Tasks, Kind::Commands].into_iter().filter_map(|kind| sentence(kind, data));
+    let all: Vec<String> = failures::sentence(data).into_iter().chain(of_kinds).collect();
+    (!all.is_empty()).then(|| all.join(" "))
+}
+
+/// Speaks of the point with the largest share. Each is judged alone, so that healthy ones cannot hide it.
+fn sentence(kind: Kind, data: &Data<'_>) -> Option<String> {
+    let notable = |runs: Vec<_>| {
+        let work = Work::of(kind, data, &runs);
+        let share = work.unfinished_share()?;
+        work.is_notable(kind, runs.len()).then(|| (share, work, runs[0]))
+    };
+    let points: Vec<_> = data.points().into_values().filter_map(notable).collect();
+    let (share, work, run) = points.iter().max_by(|one, other| one.0.total_cmp(&other.0))?;
+    let what = match kind {
+        Kind::Tasks => "tasks",
+        Kind::Commands => "commands",
+    };
+    let place = data.labels(&data.varying(&Vec::from_iter(&data.experiment.runs)), run);
+    let place = if place.is_empty() { place } else { format!(" at {place}") };
+    let others = match points.len() - 1 {
+        0 => String::new(),
+        1 => ", and some at one other point".into(),
+        count => format!(", and some at {count} other points"),
+    };
+    Some(format!("{} of the {what} did not finish{place} ({}){others}.", percentage(*share), work.counts()))
+}

@@ -28,4 +28,4 @@ def test_a_new_policy_passes_its_tests_and_differs_from_each_baseline(folder, mo
     assert [row for row in result.rows("about") if row["key"] == "warning"] == []
     baselines = {run["policy"] for run in result.rows("runs")} - {"my_rule.py:MyRule"}
     assert baselines and {row["baseline"] for row in result.rows("differences") if float(row["difference"])} == baselines
-    assert any(row["p"] for row in result.rows("differences")), "the seed must matter"
+    assert any(row["difference_low"] for row in result.rows("differences")), "the seed must matter"

@@ -64,14 +64,8 @@ pub(crate) fn subtract<'e>(
     }
     if has_difference || evidence.iter().any(Evidence::is_withheld) {
         let intervals = if has_difference { " with 95 % intervals" } else { "" };
-        let dropped = match evidence.iter().any(|it| it.has_dropped_more.contains(&true)) {
-            true => {
-                " Some cells leave more of their work unfinished than others, so their differences are no gain."
-            }
-            false => "",
-        };
         grid.note = format!(
-            "Differences from {}{intervals}.{}{dropped} {}",
+            "Differences from {}{intervals}.{} {}",
             table.baseline,
             Evidence::note(&evidence),
             grid.note

@@ -5,27 +5,14 @@ use crate::data::Data;
 use crate::failures::{self, percentage};
 use crate::rows::{Role, Run, Value};
 
-/// The metrics that count the work itself. Dropping work cannot make them look better.
-const COUNTS_OF_WORK: [&str; 12] = [
-    "answered",
-    "cancelled",
-    "commands",
-    "failed",
-    "failed_tasks",
-    "late",
-    "late_share",
-    "open",
-    "open_commands",
-    "submitted",
-    "validated",
-    "workflows_failed",
-];
+/// The metrics that dropping work cannot make look better.
+const NEVER_IMPROVED: [&str; 6] = ["answered", "commands", "late", "late_share", "submitted", "validated"];
 
 /// The answer mentions work that has failed or was cancelled from this share on.
 const DROPPED_SHARE_MIN: f64 = 0.01;
 /// Any steady load leaves some work open, so the answer mentions that only from this share on.
 const OPEN_SHARE_MIN: f64 = 0.1;
-/// A load with only a few commands at a time has that many open at its end.
+/// This many requests may well be under way when a healthy run ends.
 const OPEN_PER_RUN_MAX: f64 = 3.0;
 
 #[derive(Clone, Copy)]
@@ -53,13 +40,14 @@ impl Work {
             runs.iter().map(number).sum::<f64>()
         };
         match kind {
-            Kind::Tasks if data.metric("failed_tasks").is_none() => Self::default(),
-            Kind::Tasks => Self {
-                all: total("submitted"),
-                failed: total("failed_tasks"),
-                cancelled: total("cancelled"),
-                open: total("open"),
-            },
+            Kind::Tasks if data.metric("failed_tasks").or(data.metric("purged")).is_none() => Self::default(),
+            Kind::Tasks => {
+                let (all, cancelled) = (total("submitted"), total("cancelled"));
+                let failed = total("failed_tasks") + total("purged");
+                // Unlike the other counts, `open` includes the tasks of a warm-up.
+                let open = total("open").min(all - total("validated") - failed - cancelled).max(0.0);
+                Self { all, failed, cancelled, open }
+            }
             Kind::Commands => Self {
                 all: total("commands"),
                 failed: total("failed"),
@@ -72,6 +60,22 @@ impl Work {
 
     fn unfinished_share(&self) -> Option<f64> {
         (self.all > 0.0).then(|| ((self.failed + self.cancelled + self.open) / self.all).min(1.0))
+    }
+
+    /// The part that could hide behind these metrics. A count of failures hides open work, but no failures.
+    fn hidden_by(mut self, metrics: &[&str], kind: Kind) -> Self {
+        for metric in metrics {
+            match *metric {
+                "failed" | "failed_tasks" | "purged" | "workflows_failed" => self.failed = 0.0,
+                "cancelled" => self.cancelled = 0.0,
+                "open" | "open_commands" => self.open = 0.0,
+                _ => {}
+            }
+        }
+        if matches!(kind, Kind::Commands) {
+            self.open = (self.open - OPEN_PER_RUN_MAX).max(0.0);
+        }
+        self
     }
 
     fn is_notable(&self, kind: Kind, runs: usize) -> bool {
@@ -100,8 +104,8 @@ pub(crate) fn shares<'e>(metrics: &[&str], data: &Data<'e>, runs: &[&'e Run]) ->
         return Vec::new();
     }
     let of_run = |run: &&'e Run| {
-        let shares =
-            [Kind::Tasks, Kind::Commands].map(|kind| Work::of(kind, data, &[run]).unfinished_share());
+        let shares = [Kind::Tasks, Kind::Commands]
+            .map(|kind| Work::of(kind, data, &[run]).hidden_by(metrics, kind).unfinished_share());
         Some((run.seed, shares.into_iter().flatten().reduce(f64::max)?))
     };
     runs.iter().filter_map(of_run).collect()
@@ -112,7 +116,7 @@ fn is_of_whole_run(metric: &str, data: &Data<'_>) -> bool {
     let stem = metric.rsplit_once('.').and_then(|(stem, _)| data.metric(stem));
     data.metric(metric).is_some_and(|column| column.role == Role::Metric)
         && stem.is_none_or(|stem| stem.role != Role::Sample)
-        && !COUNTS_OF_WORK.contains(&metric)
+        && !NEVER_IMPROVED.contains(&metric)
 }
 
 /// The line beside the answer. `None` if nearly all work was finished.

@@ -91,7 +91,9 @@ fn results_of_format_6_give_the_same_figures_and_their_cache_is_not_reused() {
         }
         let told = fixture.seedbed(["report", "results"]);
         assert_eq!(told.code, 0, "{told:?}");
-        assert_eq!(computed.map(|file| fixture.read(file)), before);
+        for (file, before) in computed.into_iter().zip(before) {
+            assert_same_figures(&before, &fixture.read(file));
+        }
         let told = fixture.seedbed(["run", "results/scenario.toml", "--reuse", "results", "--out", "again"]);
         assert!(told.code == 0 && format!("{told:?}").contains("another build"), "{told:?}");
         assert_eq!(fixture.table("again/runs.csv").len(), 6);

@@ -151,7 +151,7 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
         _ => format!("{subject}: from {} to {}.", at(lowest), at(highest)),
     };
     if lowest.center < highest.center {
-        text += doubt(plot, lowest, highest, &places);
+        text += &doubt(plot, lowest, highest, &places);
     }
     if let Some(bounds) = lower_bounds(&open) {
         text += &format!(" It is {bounds}.");
@@ -164,12 +164,7 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
 }
 
 /// What speaks against a true difference between the lowest and the highest of the given places.
-fn doubt<'e>(
-    plot: &Plot<'_, 'e>,
-    lowest: &Place<'e>,
-    highest: &Place<'e>,
-    places: &[Place<'e>],
-) -> &'static str {
+fn doubt<'e>(plot: &Plot<'_, 'e>, lowest: &Place<'e>, highest: &Place<'e>, places: &[Place<'e>]) -> String {
     let figures_of = |place: &Place<'e>| {
         let mut figures = plot.measure.figures(plot.data, &plot.terms, &place.runs);
         if plot.measure.statistic != Statistic::Mean {
@@ -190,12 +185,12 @@ fn doubt<'e>(
         places.iter().step_by(places.len().div_ceil(PERMUTED_PLACES_MAX)).map(figures_of).collect();
     let overlap = lowest.interval.zip(highest.interval).is_some_and(|(a, b)| a.high >= b.low);
     let evidence = Evidence::new(&figures_of(lowest), &figures_of(highest));
-    match evidence.has_dropped_more {
-        [true, _] => return " The lowest leaves more of its work unfinished, so they cannot be ranked.",
-        [_, true] => return " The highest leaves more of its work unfinished, so they cannot be ranked.",
-        _ => {}
-    }
-    match evidence.standing_among(places.len(), &candidates) {
+    let dropped = match evidence.has_dropped_more {
+        [true, _] => " The lowest leaves more of its work unfinished, so that is no gain.",
+        [_, true] => " The highest leaves more of its work unfinished.",
+        _ => "",
+    };
+    let chance = match evidence.standing_among(places.len(), &candidates) {
         Standing::Higher if candidates.len() < places.len() => {
             " A permutation test can cover only a sample of the places."
         }
@@ -206,7 +201,8 @@ fn doubt<'e>(
         }
         _ if overlap => " These intervals overlap, so the difference may be chance.",
         _ => " The difference may be chance.",
-    }
+    };
+    format!("{dropped}{chance}")
 }
 
 /// The first few places that have only a lower bound, if any has.

@@ -28,22 +28,19 @@ impl Comparison {
         for (at, side) in self.sides[1..].iter().enumerate() {
             let before = sentences.len();
             let letter = side.letter();
-            // The difference of such a row stands in the table, but may be due to the work that was not done.
-            let is_unfinished = |row: &Row| row.evidence[at].has_dropped_more.contains(&true);
-            for (wanted, word) in [(Standing::Lower, "lower"), (Standing::Higher, "higher")] {
-                if let Some(metrics) =
-                    metrics_with(&rows, |row| row.standings[at] == wanted && !is_unfinished(row))
-                {
-                    sentences.push(format!("{letter} is {word} than {first} in {metrics}."));
-                }
-            }
-            for (index, dropping) in [first, letter].into_iter().enumerate() {
-                let differs = |row: &Row| matches!(row.standings[at], Standing::Lower | Standing::Higher);
-                let is_meant = |row: &Row| row.evidence[at].has_dropped_more[index] && differs(row);
-                if let Some(metrics) = metrics_with(&rows, is_meant) {
-                    sentences.push(format!(
-                        "{letter} and {first} differ in {metrics}, but {dropping} leaves more of its work unfinished, so that is no gain."
-                    ));
+            for (has_dropped_more, dropping) in
+                [([false; 2], None), ([true, false], Some(first)), ([false, true], Some(letter))]
+            {
+                let but = dropping.map_or_else(String::new, |side| {
+                    format!(", but {side} leaves more of its work unfinished, and gains nothing")
+                });
+                for (wanted, word) in [(Standing::Lower, "lower"), (Standing::Higher, "higher")] {
+                    let is_meant = |row: &Row| {
+                        row.standings[at] == wanted && row.evidence[at].has_dropped_more == has_dropped_more
+                    };
+                    if let Some(metrics) = metrics_with(&rows, is_meant) {
+                        sentences.push(format!("{letter} is {word} than {first} in {metrics}{but}."));
+                    }
                 }
             }
             let is_only_seen = |row: &&Row| match row.standings[at] {

@@ -150,7 +150,7 @@ impl Sides {
         [self.first.len(), self.second.len()]
     }
 
-    fn least_p_value(&self) -> f64 {
+    pub(super) fn least_p_value(&self) -> f64 {
         least_p_value(self.sizes(), self.is_paired)
     }
 

@@ -8,10 +8,13 @@ use seedbed_sort::ordered::OrderedMap;
 
 use super::contrast::Sides;
 use super::{Contrast, SEEDS_MIN, SIGNIFICANCE, Test, family, holm, mean, smirnov};
+use crate::failures::percentage;
 use crate::formula::Extent;
 
 /// A side has left clearly more work unfinished only if its share is larger by this much.
 const UNFINISHED_GAP_MIN: f64 = 0.01;
+/// A gap of this size changes the other figures, even if only a few runs have caused it.
+const UNFINISHED_GAP_LARGE: f64 = 0.1;
 
 /// The figure of each run of one side, with its seed.
 #[derive(Clone, Debug)]
@@ -38,6 +41,8 @@ pub(crate) struct Evidence {
     tested: Option<Tested>,
     /// For each side, whether it has left clearly more of its work unfinished than the other. It then wins nothing.
     pub(crate) has_dropped_more: [bool; 2],
+    /// The mean share of unfinished work of each side.
+    unfinished: [f64; 2],
     /// The standing unless the difference is significant.
     otherwise: Standing,
 }
@@ -102,6 +107,14 @@ impl Tested {
         self.contrast.difference.value
     }
 
+    /// The p-value that decides the standing. A figure that no seed changes shows none. But a few runs may agree by chance, so it
+    /// must pass the same permutation tests as the others.
+    fn deciding_p(&self) -> Option<f64> {
+        let sides = &self.sides;
+        let is_testable = sides.is_fixed() && !sides.is_tie() && !sides.are_too_few();
+        self.contrast.p_value.or_else(|| is_testable.then(|| sides.least_p_value()))
+    }
+
     /// The standing unless the p-value is significant.
     fn standing_without_p(&self) -> Standing {
         let sides = &self.sides;
@@ -110,9 +123,7 @@ impl Tested {
             Standing::Untested
         } else if sides.is_tie() {
             Standing::Equal
-        } else if sides.is_fixed() && !sides.are_too_few() {
-            by_sign(Standing::Lower, Standing::Higher)
-        } else if sides.are_too_few() && self.difference() != 0.0 {
+        } else if (sides.are_too_few() || sides.is_constant()) && self.difference() != 0.0 {
             by_sign(Standing::SeenLower, Standing::SeenHigher)
         } else {
             Standing::Unclear
@@ -151,8 +162,10 @@ impl Evidence {
             None if is_censored => Standing::Open,
             None => Standing::Untested,
         };
-        let has_dropped_more = has_dropped_more(first, second, paired);
-        Self { of_finished, bound, is_withheld, tested, has_dropped_more, otherwise }
+        let shares = Tested::new(&first.unfinished, &second.unfinished, paired);
+        let has_dropped_more = shares.as_ref().map_or([false; 2], has_dropped_more);
+        let unfinished = shares.map_or([0.0; 2], |shares| shares.sides.means);
+        Self { of_finished, bound, is_withheld, tested, has_dropped_more, unfinished, otherwise }
     }
 
     /// The difference of the finished values, unless it is withheld.
@@ -192,10 +205,11 @@ impl Evidence {
     /// The p-value and the standing of each of a family of comparisons.
     pub(crate) fn judge(all: &[Self]) -> Vec<Judged> {
         let corrected = confirmed_together(Self::holm(all), all.iter().map(Self::tested_sides));
-        all.iter()
-            .zip(corrected)
-            .map(|(it, p_value)| Judged { p_value, standing: it.standing(p_value) })
-            .collect()
+        let judged = |(it, p_value): (&Self, Option<f64>)| Judged {
+            p_value: p_value.filter(|_| !it.is_fixed()),
+            standing: it.standing(p_value),
+        };
+        all.iter().zip(corrected).map(judged).collect()
     }
 
     /// Holm's correction of the t-tests. A constant difference passes any t-test, so it must not fare worse than a noisy one.
@@ -203,8 +217,12 @@ impl Evidence {
         let corrected = holm(&all.iter().map(Self::p_value).collect::<Vec<_>>());
         all.iter()
             .zip(corrected)
-            .map(|(it, corrected)| if it.is_constant() { it.p_value() } else { corrected })
+            .map(|(it, corrected)| if it.is_constant() { it.deciding_p() } else { corrected })
             .collect()
+    }
+
+    fn deciding_p(&self) -> Option<f64> {
+        self.tested.as_ref()?.deciding_p()
     }
 
     fn is_constant(&self) -> bool {
@@ -215,7 +233,7 @@ impl Evidence {
     /// The permutation test includes all pairs of `candidates`, which may be a sample of them.
     pub(crate) fn standing_among(&self, count: usize, candidates: &[RunFigures]) -> Standing {
         let pairs = if self.is_constant() { 1 } else { count * (count - 1) / 2 };
-        let of_t_test = self.p_value().map(|p| p * pairs as f64);
+        let of_t_test = self.deciding_p().map(|p| p * pairs as f64);
         let mut others = Vec::new();
         for (at, one) in candidates.iter().enumerate() {
             let with =
@@ -267,7 +285,7 @@ impl Evidence {
         if tested().any(is_overruled) && !tested().all(is_overruled) {
             note += " Where a permutation test does not confirm a difference, p is from that test.";
         }
-        if Self::judge(all).iter().map(|it| it.p_value).ne(Self::holm(all)) {
+        if Self::judge(all).iter().zip(Self::holm(all)).any(|(it, of_holm)| it.p_value > of_holm) {
             note += " Where a permutation test of all rows together does not confirm a difference, p is from that test (Westfall and Young). It may need eight seeds.";
         }
         let sides = || all.iter().filter_map(Self::tested_sides);
@@ -280,6 +298,14 @@ impl Evidence {
         if sides().any(|it| it.is_constant() && !it.is_fixed()) {
             note += " ± 0: all pairs differ by the same amount; any p is then that of the sign test.";
         }
+        let shares = all.iter().filter(|it| it.has_dropped_more.contains(&true)).map(|it| it.unfinished);
+        if let Some([one, other]) = shares.max_by(|a, b| (a[0] - a[1]).abs().total_cmp(&(b[0] - b[1]).abs()))
+        {
+            let [more, less] = [one.max(other), one.min(other)].map(percentage);
+            note += &format!(
+                " One side leaves up to {more} of its work unfinished, where the other leaves {less}. That is no gain."
+            );
+        }
         if all.iter().any(Self::is_withheld) {
             note += " Where censored values leave only a bound of a difference, p is that of the bound. Where they could reverse it, it is open.";
         }
@@ -288,9 +314,9 @@ impl Evidence {
 }
 
 /// For each side, whether its share of unfinished work is larger by more than a trifle, unless a test shows that this may be chance.
-fn has_dropped_more(first: &RunFigures, second: &RunFigures, paired: bool) -> [bool; 2] {
-    let Some(shares) = Tested::new(&first.unfinished, &second.unfinished, paired) else { return [false; 2] };
-    let may_be_chance = shares.contrast.p_value.is_some_and(|p| p >= SIGNIFICANCE);
+fn has_dropped_more(shares: &Tested) -> [bool; 2] {
+    let may_be_chance = shares.contrast.p_value.is_some_and(|p| p >= SIGNIFICANCE)
+        && shares.difference().abs() < UNFINISHED_GAP_LARGE;
     [-1.0, 1.0].map(|sign| sign * shares.difference() >= UNFINISHED_GAP_MIN && !may_be_chance)
 }
 
@@ -357,7 +383,7 @@ mod tests {
                     with_differences(addresses.map(|address| coin(address) + noise_share * noise(address)))
                 };
                 let rows: Vec<Evidence> = (0..10).map(row).collect();
-                Evidence::judge(&rows).iter().filter_map(|it| it.p_value).any(|p| p < SIGNIFICANCE)
+                standings(&rows).iter().any(|it| matches!(it, Standing::Lower | Standing::Higher))
             };
             let false_winners = (0..200).filter(has_winner).count();
             assert!(false_winners <= 18, "{false_winners}");

@@ -98,8 +98,8 @@ fn sentence_table_and_csv_agree() {
         let (old, new) = (drawn(&mut draws, 1.0, 0.0), drawn(&mut draws, factor, failed));
         let (terminal, csv) = compared("both", &experiment(&[&old, &new]));
         let is_significant = csv.get("p_holm").is_some_and(|p| *p < 0.05);
-        let [wins, loses, has_dropped] =
-            ["wins against", "loses to", "leaves more of its work"].map(|words| terminal.contains(words));
+        let [wins, loses, has_dropped] = ["wins against", "loses to", "one side leaves more of its work"]
+            .map(|words| terminal.contains(words));
         assert_eq!(is_significant, wins || loses || has_dropped, "{terminal}{csv:?}");
         assert!(!(wins && failed > 0.0) && !(has_dropped && failed == 0.0), "{terminal}");
         assert_eq!(terminal.contains("30 % of the tasks did not finish"), failed > 0.0, "{terminal}");
@@ -118,8 +118,7 @@ fn sentence_table_and_csv_agree() {
         let row = diff.rows.iter().find(|row| row.metric == "makespan_s").unwrap().differences[0];
         assert_eq!(row.contrast.p_value, csv.get("p").copied());
         let said = diff.terminal(1000);
-        let mut sentences =
-            said.lines().filter(|line| line.starts_with("B is ") || line.starts_with("B and A differ"));
+        let mut sentences = said.lines().filter(|line| line.starts_with("B is "));
         let is_named = sentences.any(|line| line.contains("makespan_s"));
         assert_eq!(is_named, row.corrected.is_some_and(|p| p < 0.05), "{said}");
 
@@ -156,7 +155,7 @@ fn a_ranking_and_a_chart_name_no_side_that_drops_its_work() {
         let dir = written("chart", &experiment);
         render(&dir).unwrap();
         let of_chart = std::fs::read_to_string(dir.join("report.md")).unwrap();
-        assert_eq!(of_chart.contains("cannot be ranked"), !is_ranked, "{of_chart}");
+        assert_eq!(of_chart.contains("so that is no gain"), !is_ranked, "{of_chart}");
         experiment.answers =
             vec![Answer { text: "First: {lowest: makespan_s}.".into(), when: String::new() }];
         let of_answer = render_csv(&written("ranking", &experiment)).unwrap().terminal(1000);
@@ -170,4 +169,21 @@ fn a_figure_that_no_seed_changes_has_no_p_and_no_interval() {
     let (terminal, csv) = compared("fixed", &experiment(&[&fixed(5.0), &fixed(3.0)]));
     assert!(terminal.contains("new is lower than old in each run"), "{terminal}");
     assert_eq!((csv["difference"], csv.get("difference_low"), csv.get("p")), (-2.0, None, None));
+}
+
+/// One side leaves all its tasks open, and the other fails a few.
+#[test]
+fn work_that_is_left_open_wins_no_count_of_failures() {
+    let mut experiment = experiment(&[&steady(8, 500.0, 5.0), &steady(8, 500.0, 0.0)]);
+    experiment.columns.push(Column { name: "open".into(), ..experiment.columns[3].clone() });
+    for run in &mut experiment.runs {
+        run.values.push(Value::Number(if run.point == 1 { TASKS } else { 0.0 }));
+    }
+    let text = "Fewest: {lowest: failed_tasks}. Most open: {highest: open}.".into();
+    experiment.answers = vec![Answer { text, when: String::new() }];
+    let terminal = render_csv(&written("open", &experiment)).unwrap().terminal(1000);
+    assert!(
+        terminal.contains("Fewest: not known (new leads") && terminal.contains("Most open: new."),
+        "{terminal}"
+    );
 }

@@ -424,9 +424,9 @@ step_python() {
     .ci/notices --check "$scratch"/wheel/*.whl
     tiered_pytest --numprocesses 2 python/tests
     python3 tests/tutorial/follow.py "$python_bin/seedbed" python.md
+    in_full "docs/tutorial/election.md, crdt.md, consensus.md and policy.md" || return 0
     python3 tests/tutorial/follow.py "$python_bin/seedbed" election.md
     python3 tests/tutorial/follow.py "$python_bin/seedbed" crdt.md
-    in_full "docs/tutorial/consensus.md and policy.md" || return 0
     python3 tests/tutorial/follow.py "$python_bin/seedbed" consensus.md
     python3 tests/tutorial/follow.py "$python_bin/seedbed" policy.md
 }
@@ -500,8 +500,8 @@ step_languages() {
     need_programs
     need_conda go go-nocgo=1.26.3
     "$tools/go/bin/gofmt" examples/maelstrom/broadcast.go | diff examples/maelstrom/broadcast.go -
+    in_full "docs/tutorial/maelstrom.md, and equal digests in repeated runs of Go, Python, JavaScript and tokio" || return 0
     python3 tests/tutorial/follow.py "$seedbed" maelstrom.md
-    in_full "equal digests in repeated runs of Go, Python, JavaScript and tokio" || return 0
     python3 tests/programs/languages.py "$target/debug" "$tools/go/bin/go"
 }
 

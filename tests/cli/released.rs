@@ -20,8 +20,12 @@ fn with(release: &str, folder: &str) -> Fixture {
     fixture
 }
 
+/// For each release, half the width of Welch's interval of its stored difference, computed apart from Seedbed from its `runs.csv`.
+const WELCH_HALF_WIDTHS: [(&str, f64); 4] =
+    [("87fa4c3", 4.2770), ("e589482", 4.3027), ("7af6e75", 4.2770), ("9be9eca", 0.7226)];
+
 /// Earlier releases gave zeros an interval, and tested three seeds in pairs.
-fn assert_same_figures(before: &str, now: &str) {
+fn assert_same_figures(release: &str, before: &str, now: &str) {
     let (mut expected, now) = (csv(before), csv(now));
     let (header, rows) = expected.split_first_mut().unwrap();
     for (row, todays) in rows.iter_mut().zip(&now[1..]) {
@@ -36,6 +40,13 @@ fn assert_same_figures(before: &str, now: &str) {
         }
     }
     assert_eq!(now, expected);
+    if let Some(place) = now[0].iter().position(|name| name == "difference") {
+        let (_, half_width) = WELCH_HALF_WIDTHS.into_iter().find(|(name, _)| *name == release).unwrap();
+        let [difference, low, high] = [0, 1, 2].map(|offset| now[1][place + offset].parse::<f64>().unwrap());
+        for reach in [difference - low, high - difference] {
+            assert!((reach - half_width).abs() < 1e-4, "{release}: {reach}, and not {half_width}");
+        }
+    }
 }
 
 #[test]
@@ -50,7 +61,7 @@ fn results_give_the_same_figures_and_can_be_repeated() {
         let told = fixture.seedbed(["report", "results"]);
         assert_eq!(told.code, 0, "{told:?}");
         for (file, before) in computed.into_iter().zip(before) {
-            assert_same_figures(&before, &fixture.read(file));
+            assert_same_figures(release, &before, &fixture.read(file));
         }
         assert!(fixture.read("results/report.md").contains("Raft sends 26"));
         assert!(fixture.has("results/charts/unavailable.svg"));
@@ -92,7 +103,7 @@ fn results_of_format_6_give_the_same_figures_and_their_cache_is_not_reused() {
         let told = fixture.seedbed(["report", "results"]);
         assert_eq!(told.code, 0, "{told:?}");
         for (file, before) in computed.into_iter().zip(before) {
-            assert_same_figures(&before, &fixture.read(file));
+            assert_same_figures(release, &before, &fixture.read(file));
         }
         let told = fixture.seedbed(["run", "results/scenario.toml", "--reuse", "results", "--out", "again"]);
         assert!(told.code == 0 && format!("{told:?}").contains("another build"), "{told:?}");

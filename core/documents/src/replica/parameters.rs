@@ -72,7 +72,7 @@ settings! {
         pub push: u32 = 2, in 0..=64;
         /// Time that a fresh write waits, to be sent together with others.
         pub linger: Duration = Duration::from_millis(5), in Duration::ZERO..=Duration::from_secs(60);
-        /// Maximum number of simultaneous sessions per replica.
+        /// Maximum number of simultaneous sessions per replica. Even with 1, it accepts one beside one that it has opened.
         pub sessions: u32 = 8, in 1..=1024;
         /// Time that a session waits for an answer before it repeats a message. It gives up after three
         /// attempts.

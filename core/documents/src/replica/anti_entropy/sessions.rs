@@ -21,6 +21,9 @@ use crate::{Name, Stamp, VersionVector};
 /// The maximum number of attempts to send a message, before the session is given up.
 const ATTEMPTS: u8 = 3;
 
+/// One slot for each direction. With a single one, replicas that all wait for an answer would all decline each other.
+const SLOTS_MIN: usize = 2;
+
 /// A session may request up to twice as many documents as there are, plus this many.
 const GIVE_SLACK: usize = 1_000;
 
@@ -96,7 +99,8 @@ impl Replica {
     /// Whether there may be another session with such an opener. Neither sessions that this replica opens nor
     /// those that others open may take the last slot.
     fn has_room(&self, is_one_of: impl Fn(NodeId) -> bool) -> bool {
-        let all = self.config.parameters.sessions as usize;
+        let slots_min = if self.is_current { SLOTS_MIN } else { 1 };
+        let all = slots_min.max(self.config.parameters.sessions as usize);
         let same = self.exchanges.keys().filter(|id| is_one_of(id.opener)).count();
         self.exchanges.len() < all && same < (all - 1).max(1)
     }

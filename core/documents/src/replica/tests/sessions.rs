@@ -65,6 +65,16 @@ fn sessions_are_few() {
 }
 
 #[test]
+fn a_replica_with_one_session_accepts_another_while_it_waits_for_an_answer() {
+    let mut net = Net::new(3, &Parameters { sessions: 1, ..parameters(Method::Range) });
+    net.put(B, 1, r#"{"a":1}"#);
+    net.with(A, |replica, cx| replica.open(NodeId(2), name(), cx));
+    net.queue.clear();
+    net.sync(B, A);
+    assert!(net.holds(A, 1));
+}
+
+#[test]
 fn a_peer_that_says_nothing_more_takes_half_of_the_sessions() {
     let names: Vec<String> = (0..20).map(|nth| format!("c{nth:02}")).collect();
     let many = Parameters { collections: names.clone(), ..parameters(Method::Range) };

@@ -265,6 +265,85 @@ fn a_task_whose_plan_expires_may_go_to_its_planned_worker() {
     assert_eq!([3, 4].map(overlooked), [Some((TaskId(6), Identity(4))), None]);
 }
 
+/// The copies that the hub has started fit their workers, after each deed.
+fn capacities_hold(
+    parameters: &Parameters,
+    validation: Validation,
+    deeds: Vec<Deed>,
+) -> Result<(), TestCaseError> {
+    let mut bench = Bench::new(parameters, validation);
+    let mut capacities = OrderedMap::new();
+    // A spot-check that follows a copy that was sent ahead waits at the worker, which starts it when it has room.
+    let mut waiting_checks = OrderedSet::new();
+    // What workers are not asked about is not known to them, nor is what is told in their name.
+    for deed in deeds.into_iter().filter(|deed| !matches!(deed.kind, 7 | 10)) {
+        let event = bench.event(deed);
+        if let Event::WorkerJoined { worker, capacity } | Event::Registered { worker, capacity } = &event {
+            capacities.insert(*worker, capacity.clone());
+        }
+        let has_copies_ahead: OrderedSet<Identity> = bench.ahead.values().map(|job| job.worker).collect();
+        for output in bench.apply(event) {
+            if let Output::Assign { worker, copy, attempt: None, .. } = output
+                && has_copies_ahead.contains(&worker)
+            {
+                waiting_checks.insert(copy);
+            }
+        }
+        for (who, capacity) in &capacities {
+            let share = |(copy, job): (&CopyId, &Job)| {
+                let work = bench.hub.work(*copy);
+                // The hub has given it up, and with it the knowledge of how its cores were shared.
+                if work.is_none() && bench.hub.profile(job.task).is_some_and(|profile| profile.spans) {
+                    return None;
+                }
+                let needs = work.map_or(&bench.hub.state().tasks[&job.task].spec.needs, |work| work.needs);
+                let further = bench.hub.further_cores(*copy).iter().find(|(other, _)| other == who);
+                let cores = if job.worker == *who { Some(needs.cores) } else { further.map(|it| it.1) };
+                cores.map(|cores| (cores, needs.ram.0))
+            };
+            let started = bench.jobs.iter().filter(|(copy, _)| !waiting_checks.contains(*copy));
+            let shares: Vec<(u32, u64)> = started.filter_map(share).collect();
+            prop_assert!(shares.iter().map(|share| share.0).sum::<u32>() <= capacity.cores);
+            prop_assert!(shares.iter().map(|share| share.1).sum::<u64>() <= capacity.ram.0);
+        }
+    }
+    Ok(())
+}
+
+/// `PROPTEST_RNG_SEED=806339427` found this false alarm. A spot-check of three cores follows a copy of two, at a worker with three.
+#[test]
+fn a_spot_check_may_wait_behind_a_copy_that_was_sent_ahead() {
+    let parameters = Parameters {
+        queue: QueuePolicy::Sjf,
+        node: NodePolicy::Districloud,
+        binding: Binding::Push,
+        stragglers: 0,
+        active: 1,
+        ..Parameters::default()
+    };
+    let (submission, heartbeat) = ((0, [0; 3]), (8, [0; 3]));
+    let deeds = [
+        (0, [42, 1437, 0]),
+        heartbeat,
+        (0, [13, 0, 0]),
+        (4, [0, 5, 0]),
+        heartbeat,
+        heartbeat,
+        (4, [12395, 592, 0]),
+        (0, [8197, 0, 0]),
+        (11, [0, 17070, 1564]),
+        submission,
+        submission,
+        heartbeat,
+        submission,
+        submission,
+        submission,
+        (13, [36648, 0, 0]),
+    ];
+    let deeds = deeds.map(|(kind, numbers)| Deed { kind, numbers }).to_vec();
+    capacities_hold(&parameters, Validation::Credibility, deeds).unwrap();
+}
+
 pub(super) fn pages(hub: &Hub) -> Vec<bytes::Bytes> {
     let page = |place: &[u8]| hub.page(place, || hub.rest(&()));
     let all = std::iter::successors(Some(page(&[])), |last| last.next.as_deref().map(page));
@@ -373,34 +452,6 @@ proptest! {
 
     #[test]
     fn a_worker_never_has_more_than_it_can_hold((parameters, validation) in parameters(), deeds in deeds()) {
-        let mut bench = Bench::new(&parameters, validation);
-        let mut capacities = OrderedMap::new();
-        for deed in deeds {
-            // What workers are not asked about is not known to them, nor is what is told in their name.
-            if matches!(deed.kind, 7 | 10) {
-                continue;
-            }
-            let event = bench.event(deed);
-            if let Event::WorkerJoined { worker, capacity } | Event::Registered { worker, capacity } = &event {
-                capacities.insert(*worker, capacity.clone());
-            }
-            bench.apply(event);
-            for (who, capacity) in &capacities {
-                let share = |(copy, job): (&CopyId, &Job)| {
-                    let work = bench.hub.work(*copy);
-                    // The hub has given it up, and with it the knowledge of how its cores were shared.
-                    if work.is_none() && bench.hub.profile(job.task).is_some_and(|profile| profile.spans) {
-                        return None;
-                    }
-                    let needs = work.map_or(&bench.hub.state().tasks[&job.task].spec.needs, |work| work.needs);
-                    let further = bench.hub.further_cores(*copy).iter().find(|(other, _)| other == who);
-                    let cores = if job.worker == *who { Some(needs.cores) } else { further.map(|it| it.1) };
-                    cores.map(|cores| (cores, needs.ram.0))
-                };
-                let shares: Vec<(u32, u64)> = bench.jobs.iter().filter_map(share).collect();
-                prop_assert!(shares.iter().map(|share| share.0).sum::<u32>() <= capacity.cores);
-                prop_assert!(shares.iter().map(|share| share.1).sum::<u64>() <= capacity.ram.0);
-            }
-        }
+        capacities_hold(&parameters, validation, deeds)?;
     }
 }

@@ -593,7 +593,8 @@ step_pages() {
     need_python_tools
     need_debian chromium chromium
     "$python_bin/python" tests/page/drive.py "$seedbed"
-    in_full "the slower tests of the console; the page and the exports of an incident" || return 0
+    in_full "the slower tests of the console; the layout of reports; the page and the exports of an incident" || return 0
+    "$python_bin/python" tests/page/layout.py "$seedbed"
     "$python_bin/python" tests/page/full.py "$seedbed"
     need_debian tshark tshark
     env --chdir "$scratch" npm pack --silent mermaid@13.0.0

@@ -121,8 +121,8 @@ impl Check {
         self
     }
 
-    /// Turns on strict mode: the test also fails on a violation of a safety check that the scenario does not name, and on a named
-    /// check that no run could judge.
+    /// Turns on strict mode: the test also fails if no check is exercised. Without `[[check]]`, it then also fails if no run could
+    /// judge one of the protocol's checks.
     pub fn strict(self) -> Self {
         self.set("strict", true)
     }
@@ -186,14 +186,22 @@ fn show(line: &dyn std::fmt::Display) {
 /// The checks that did not come out as they should, each with the first run that shows it.
 fn told(tables: &Tables, broken_runs: usize) -> String {
     let mut text = format!("{broken_runs} of {} runs violate a check", tables.runs.len());
-    for check in tables.checks.iter().filter(|check| check.is_unexpected()).take(TOLD_MAX) {
-        let seen = tables.violations.iter().find(|violation| violation.check == check.name);
+    let named = tables.checks.iter().filter(|check| check.is_unexpected());
+    let mut failed: Vec<(&String, &str)> = named.map(|check| (&check.name, check.about.as_str())).collect();
+    // The table of checks lacks those that the scenario does not name.
+    for violation in &tables.violations {
+        if failed.iter().all(|(name, _)| **name != violation.check) {
+            failed.push((&violation.check, ""));
+        }
+    }
+    for (name, about) in failed.into_iter().take(TOLD_MAX) {
+        let seen = tables.violations.iter().find(|violation| violation.check == *name);
         // Writing to a string cannot fail.
         let _ = match seen {
-            None => write!(text, "\n\u{2717} {}: {}", check.name, check.about),
+            None => write!(text, "\n\u{2717} {name}: {about}"),
             Some(seen) => {
                 let at = seen.at_s.map_or_else(String::new, |at| format!(" at {at} s"));
-                let (name, seed, message) = (&check.name, seen.seed, &seen.message);
+                let (seed, message) = (seen.seed, &seen.message);
                 let command = seen.command.replacen("seedbed", &program(), 1);
                 write!(text, "\n\u{2717} {name}: seed {seed}{at}: {message}\n    {command}")
             }

@@ -20,7 +20,7 @@ from pathlib import Path
 from types import BuiltinMethodType, CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, NewType
 
-from ._constants import is_users_module, warn_of_changed_constants
+from ._constants import is_users_module, refuse_changed_constants
 from ._node import Node
 from ._paths import is_users
 from ._submodules import import_submodules, imported_by, names_in
@@ -73,7 +73,7 @@ def name_of(cls: type) -> str:
     file = getattr(module, "__file__", None) or ""
     # Importing a script again would start its experiment again.
     if cls.__module__ != "__main__" and file.endswith(".py") and getattr(module, cls.__qualname__, None) is cls:
-        warn_of_changed_constants([cls.__module__])
+        refuse_changed_constants([cls.__module__])
         return f"{Path(file).resolve()}:{cls.__qualname__}"
     return f"{generated_file(f'saved_{cls.__name__}.py', _saved(cls))}:{cls.__name__}"
 
@@ -237,7 +237,7 @@ def _saved(cls: type) -> str:
         pickled = _pickled(cls, needs, name_of_type)
     except Exception as error:
         raise TypeError(f"`{cls.__name__}` refers to something that no other process can get: {error}") from error
-    warn_of_changed_constants(filter(is_users_module, needs.modules))
+    refuse_changed_constants(filter(is_users_module, needs.modules))
     # A cell that extends the path may have run several times.
     own_paths = dict.fromkeys(os.path.abspath(path) for path in sys.path if not path.startswith((sys.prefix, sys.base_prefix)))
     encoded = textwrap.fill(base64.b64encode(pickled).decode(), 120)

@@ -3,7 +3,6 @@
 import ast
 import sys
 import tokenize
-import warnings
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from importlib.util import resolve_name
@@ -12,6 +11,7 @@ from typing import NamedTuple
 
 from ._literals import UNKNOWN, is_plain, is_same, value_of
 from ._paths import is_users
+from ._subprocess import SeedbedError
 
 # The methods by which a list, a dict or a set changes.
 _MUTATORS = frozenset(
@@ -46,16 +46,15 @@ class _Source(NamedTuple):
     tree: ast.Module
 
 
-def warn_of_changed_constants(modules: Iterable[str]) -> None:
-    """Warns of each constant and function that is not what its file says, in these modules and those that they import."""
+def refuse_changed_constants(modules: Iterable[str]) -> None:
+    """Raises if a constant or a function is not what its file says, in these modules or in those that they import."""
     sources = _sources(modules)
     comparison = _Comparison(sources)
     for name, source in sources.items():
-        for changed in comparison.changed(name):
-            warnings.warn(
-                f"`{changed}` differs from what {source.file} says, and the runs use the file: "
-                "change it with `set=`, or in a subclass",
-                stacklevel=1,
+        if changed := comparison.changed(name):
+            raise SeedbedError(
+                f"`{changed[0]}` differs from what {source.file} says, and the runs would use the file: "
+                "change it with `set=`, or in a subclass. If you have edited the file, reload its module"
             )
 
 

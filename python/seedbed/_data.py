@@ -211,6 +211,12 @@ class DataFiles:
     def note_unobserved_input(self, action: str) -> None:
         self._note_side_effect(action, has_unobserved_input=True)
 
+    def note_native_code(self, module: str) -> None:
+        """Nothing shows what native code reads. It stays loaded, so that also holds for all later runs."""
+        effect = f"uses native code through `{module}`, which may read any file"
+        self._lasting_side_effect = self._lasting_side_effect or (effect, False)
+        _native.note_side_effect(*self._lasting_side_effect)
+
     def _note_side_effect(self, action: str, has_unobserved_input: bool = False) -> None:
         # A handler of `logging` keeps its file open for all later runs.
         lasts = self._run_began_ns is None or _is_called_by("logging")

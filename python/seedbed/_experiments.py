@@ -99,7 +99,7 @@ def run(
         quick: Whether the scenario's table `[quick]` applies.
         out: The folder for the results. Default: `results/SCENARIO/TIME`.
         progress: Whether to show how far the experiment is.
-        strict: Whether it also fails on a violated check that the scenario does not name, and on a named one that no run judges.
+        strict: Whether it also fails if no check is exercised, or, without `[[check]]`, if no run judges one of the protocol's.
         until: Adds seeds until a confidence interval is narrow enough, as `--until` does: `"latency_ms.p95 = 5%"`.
         report: Whether to draw charts and the report. Without them, the processes of this call also stay warm for the next one.
         executor: A `concurrent.futures.Executor` or a Dask client that does the runs. The results are the same as without it.
@@ -148,8 +148,8 @@ def check(
     if not first:
         # A flaw that the scenario expects has not shown, or a bound on all runs together is broken.
         raise AssertionError("\n".join(line for line in finished.printed.splitlines() if line.startswith("\u2717")))
-    broken = sum(row["verdict"] != "holds" for row in runs)
-    lines = [f"{broken} of {len(runs)} runs violate a check" if broken else "the experiment fails in strict mode"]
+    broken = sum(row["verdict"] == "violated" for row in runs)
+    lines = [f"{broken} of {len(runs)} runs violate a check" if broken else "a check was judged in no run"]
     for row in first:
         at = f" at {row['at_s']} s" if row["at_s"] else ""
         lines += [f"\u2717 {row['check']}: seed {row['seed']}{at}: {row['message']}", f"    {row['command']}"]
@@ -181,7 +181,7 @@ def hunt(
 
     Raises:
         HuntFailure: A check is violated. This `AssertionError` has the `findings`. Its message has the shrunk scenario, and the
-            commands that repeat and explain it. With `raises=False`, only a check that `strict` finds unjudged raises it.
+            commands that repeat and explain it. With `raises=False`, only a named check that no run has judged raises it.
         SeedbedError: The scenario or the protocol is invalid, or the executor has failed.
     """
     __tracebackhide__ = True
@@ -193,7 +193,7 @@ def hunt(
     finished = execute(["hunt", *options, *arguments], shows_progress=False, pool=pool_of(executor))
     outcome = Outcome(finished.findings)
     _warn(outcome.warnings, finished)
-    if finished.holds or (outcome.findings and not raises and not outcome.fails_strictly):
+    if finished.holds or (outcome.findings and not raises and not outcome.has_unjudged_check):
         _warn(outcome.gaps, finished, GapWarning)
         return outcome.findings
     parts = [finished.printed[finished.printed.find("\u2717") :].partition("see why:")[0].rstrip()]

@@ -34,7 +34,7 @@ class Finding:
 
 
 class HuntFailure(AssertionError):
-    """A hunt has found a violation, or fails in strict mode.
+    """A hunt has found a violation, or has never judged a named check.
 
     Attributes:
         findings: What `hunt` would have returned with `raises=False`.
@@ -55,7 +55,7 @@ class Outcome:
         self.findings = [_finding(record) for record in records if record["kind"] == "finding"]
         self.gaps: list[str] = [record["text"] for record in records if record["kind"] == "gap"]
         self.warnings: list[str] = [record["text"] for record in records if record["kind"] == "warning"]
-        self.fails_strictly = any(record["kind"] == "strict" for record in records)
+        self.has_unjudged_check = any(record["kind"] == "strict" for record in records)
 
 
 def _finding(record: dict[str, Any]) -> Finding:

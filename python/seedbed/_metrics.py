@@ -93,12 +93,12 @@ class Metric(Declaration):
         return next(by_name, "") if self._unit is None else self._unit
 
     def _measure(self, how: str, value: float) -> None:
-        _native.measure(self.name, how, value)
         if value < 0 and not self._is_signed and self.unit in TIME_UNITS:
-            _native.warn(
+            raise ValueError(
                 f"`{self.name}` has got a negative duration. `cx.now` has another origin in each node and each life, and "
                 "`cx.wall` may be wrong: measure with a `seedbed.Stopwatch`, or declare the metric with `signed=True`"
             )
+        _native.measure(self.name, how, value)
 
 
 class Counter(Metric):

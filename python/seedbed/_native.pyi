@@ -304,6 +304,9 @@ def built_in_scenario(name: str) -> str | None:
 def warn(warning: str) -> None:
     """Prints a warning once, however many runs have cause for it."""
 
+def invalidate(reason: str) -> None:
+    """Takes the verdict and the figures from the present run."""
+
 def print_to_log(text: str) -> bool:
     """Adds text to the event log. Returns false if this thread writes none."""
 

@@ -24,7 +24,8 @@ _UNOBSERVED_INPUTS = {
     **dict.fromkeys(["socket.connect", "socket.sendto"], "uses the network"),
 }
 _READS = frozenset(["open", "sqlite3.connect", "ctypes.dlopen", "os.listdir", "os.scandir"])
-_EVENTS = frozenset([*_READS, *_CHANGES_OF_SURROUNDINGS, *_CHANGES_OF_FILES, *_UNOBSERVED_INPUTS])
+_NATIVE_FUNCTION = "ctypes.dlsym"
+_EVENTS = frozenset([*_READS, *_CHANGES_OF_SURROUNDINGS, *_CHANGES_OF_FILES, *_UNOBSERVED_INPUTS, _NATIVE_FUNCTION])
 # These ask for whoever calls them, as `os.getenv` and `Path.exists` do.
 _INTERMEDIARIES = frozenset(
     [__name__, _data.__name__, "os", os.path.__name__, "genericpath", "collections.abc", "pathlib", "ctypes"]
@@ -59,6 +60,8 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
             _note_read_of_import(data, arguments[0])
     elif event in _UNOBSERVED_INPUTS:
         data.note_unobserved_input(_UNOBSERVED_INPUTS[event])
+    elif event == _NATIVE_FUNCTION:
+        data.note_native_code("ctypes")
     elif event in _CHANGES_OF_SURROUNDINGS:
         _data.are_surroundings_changed = True
     elif isinstance(arguments[0], int) or (event == "ctypes.dlopen" and arguments[0] is None):

@@ -150,7 +150,7 @@ class Results:
 
     @property
     def holds(self) -> bool:
-        """Whether `seedbed run` has ended with 0. Without `strict`, only the violations of named checks count: see `verdicts`."""
+        """Whether `seedbed run` has ended with 0. `verdicts` has the details."""
         return all(run["verdict"] == "holds" for run in self.rows("runs")) and not any(map(_verdicts.fails, self.verdicts))
 
     @property

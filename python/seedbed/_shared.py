@@ -185,11 +185,15 @@ class SharedState:
             else:
                 self._seeded.setdefault(id(generator), _Seeded(place, generator, _generators.state_of(generator)))
 
-    def begin(self) -> None:
-        """Before a run."""
+    def take_snapshot(self) -> None:
+        """Only the first call has an effect."""
         if self._before is None:
             self._before = self._hashes()
             self._early_draws = _generators.lines_with_early_draws(self._generators_of_import, self._unseeded.values())
+
+    def begin(self) -> None:
+        """Before a simulated run."""
+        self.take_snapshot()
         for line in self._early_draws:
             _generators.warn_of_early_draws(line)
         for number, generator in enumerate(self._unseeded.values()):

@@ -96,21 +96,29 @@ class ImportedCode(ABC):
         self._shared.begin()
 
     def end_run(self) -> None:
-        """Warns of what the run has changed outside its nodes, and takes that back."""
+        """A run that has changed something outside its nodes is invalid. This also takes the change back."""
         _user_imports.observe_loaded_modules(self._data)
         self._data.end_run()
         self.values.clear()
         self._modules = self._code.imported()
         changed = self._shared.changed()
-        for name in changed:
-            _native.warn(
-                f"a run has changed {name}, which all nodes share and which survives their crashes: {self.ADVICE_ON_STATE}"
-            )
+        if changed:
+            _native.invalidate(self._invalidity(changed))
         drawn_from = self._shared.seeded_generators_used()
         for place in drawn_from:
             _generators.warn_of_fixed_seed(place)
         if changed or drawn_from:
             self._import()
+
+    def change_of_shared_state(self) -> str | None:
+        """Why runs are invalid, if they have changed something outside their nodes since the first call."""
+        self._shared.take_snapshot()
+        changed = self._shared.changed()
+        return self._invalidity(changed) if changed else None
+
+    def _invalidity(self, changed: list[str]) -> str:
+        names = " and ".join(changed)
+        return f"a run has changed {names}, which all nodes share and which survives their crashes: {self.ADVICE_ON_STATE}"
 
 
 class Source(ImportedCode):

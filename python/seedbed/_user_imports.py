@@ -9,12 +9,15 @@ from collections.abc import Sequence
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec, SourceFileLoader
 from importlib.util import spec_from_file_location
 from io import FileIO
+from pathlib import Path
 from types import CodeType, ModuleType
 
 from . import _data
 from ._paths import calling_line, is_called_by_user, is_python_or_seedbed, shown_path
 
 _INTERMEDIARIES = frozenset([__name__, "importlib", "pickle", "pkgutil", "runpy"])
+# The native code of these packages gets its files from Python, where Seedbed sees them.
+_OPEN_FILES_IN_PYTHON = frozenset(["numpy", "scipy", "pandas", "sklearn", "yaml"])
 
 
 def install() -> None:
@@ -89,10 +92,13 @@ def observe_loaded_modules(data: _data.DataFiles) -> None:
         file = getattr(sys.modules.get(name), "__dict__", {}).get("__file__")
         if not isinstance(file, str) or is_python_or_seedbed(file):
             continue
+        is_native = file.endswith(tuple(EXTENSION_SUFFIXES))
         if _data.is_of_machine(file):
             data.observe("package", _top_of_package(name, file))
-        elif file.endswith(tuple(EXTENSION_SUFFIXES)):
+        elif is_native:
             data.observe("content", file, is_direct=True)
+        if is_native and not _OPEN_FILES_IN_PYTHON.intersection(Path(file).parts):
+            data.note_native_code(name.partition(".")[0])
 
 
 def _top_of_package(name: str, file: str) -> str:

@@ -15,6 +15,7 @@ use seedbed_core_crdt::{Load, REQUEST_KINDS, judge, with_staleness};
 use seedbed_library::library::{Command, Description};
 use seedbed_library::opaque::onlooker::READY_CHECKS;
 use seedbed_library::opaque::{Commands, Configured, Definition, Instance, Onlooker};
+use seedbed_runner::common::run_context::invalidate;
 use seedbed_runner::registry::guests::warn;
 use seedbed_runner::scenario::ClassSpec;
 use serde::Deserialize;
@@ -390,6 +391,11 @@ impl Definition for Class {
         Some(Params::read(&self.declared.load, command).map(|load| Clients::new(self.this(), load) as _))
     }
 
+    fn change_of_shared_state(&self) -> Option<String> {
+        let change = Python::attach(|py| self.source.call_method0(py, "change_of_shared_state")?.extract(py));
+        change.unwrap_or_else(|error| Some(not_isolated(&error)))
+    }
+
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         exclusively(|py| {
             forget_texts();
@@ -397,10 +403,15 @@ impl Definition for Class {
             let began = self.source.call_method1(py, "begin_run", (seed(),));
             run();
             if let Err(error) = began.and(self.source.call_method0(py, "end_run")) {
-                warn(format!("runs may not be independent of each other: {error}"));
+                invalidate(not_isolated(&error));
             }
         });
     }
+}
+
+/// Why a run is invalid if the guards around it have raised this error.
+pub(crate) fn not_isolated(error: &PyErr) -> String {
+    format!("Seedbed cannot keep the runs of this code independent of each other: {error}")
 }
 
 /// A class with the parameters of a scenario.

@@ -126,6 +126,13 @@ impl Loader for PythonLoader {
         })
     }
 
+    fn change_of_shared_policy_state(&self) -> Option<String> {
+        let change = Python::attach(|py| {
+            py.import("seedbed.policy._source")?.call_method0("change_of_shared_state")?.extract()
+        });
+        change.unwrap_or_else(|error| Some(crate::class::not_isolated(&error)))
+    }
+
     fn around_policy_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         policy::around_run(seed, run);
     }
@@ -248,6 +255,12 @@ pub(crate) fn property_scenario(
 #[pyfunction]
 pub(crate) fn warn(warning: String) {
     guests::warn(warning);
+}
+
+/// Takes the verdict and the figures from the present run.
+#[pyfunction]
+pub(crate) fn invalidate(reason: String) {
+    run_context::invalidate(reason);
 }
 
 /// Adds text to the event log. Returns false if this thread writes none.

@@ -91,6 +91,10 @@ impl Description<Replica<Guest>> for Registered {
         declarations
     }
 
+    fn change_of_shared_state(&self) -> Option<String> {
+        self.class.change_of_shared_state()
+    }
+
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         self.class.around_run(seed, run);
     }

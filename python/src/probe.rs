@@ -13,7 +13,7 @@ use seedbed_contract::{Findings, NodeId, Observation, RunEvent, Time, View};
 use seedbed_core_crdt::{Operations, SyncJudge, judge};
 use seedbed_library::library::Reply;
 use seedbed_library::opaque::{Measure, Notice, Onlooker, Opaque, Request, Timing};
-use seedbed_runner::registry::guests::{DebuggerStop, warn};
+use seedbed_runner::registry::guests::DebuggerStop;
 use serde::Deserialize;
 
 use crate::claims::show_key;
@@ -30,7 +30,7 @@ use crate::values::{Envelope, decode, decode_data, encode_for_comparison, encode
 /// Where `replay --pdb` stops.
 pub(crate) static DEBUGGER_STOP: OnceLock<DebuggerStop> = OnceLock::new();
 
-const MEMORY_IS_NO_DATA: &str = "the probe's memory has parts that are not data, such as a closure, so the search may take \
+const MEMORY_IS_NO_DATA: &str = "the probe's memory has parts that are not data, such as a closure, so a search would take \
                                  different states for the same and miss a violation: let its method `memory` return plain values";
 
 /// The methods that a probe has. Other events cost nothing.
@@ -384,11 +384,11 @@ impl Onlooker for PythonProbe {
             let memory = call(
                 &self.setup.class.source,
                 || "the probe tells its memory".into(),
-                |py| encode_state(&self.view.bind(py).getattr("probe")?.call_method0("memory")?),
+                |py| {
+                    let memory = encode_state(&self.view.bind(py).getattr("probe")?.call_method0("memory")?)?;
+                    if memory.is_whole { Ok(memory) } else { Err(PyValueError::new_err(MEMORY_IS_NO_DATA)) }
+                },
             );
-            if !memory.is_whole {
-                warn(MEMORY_IS_NO_DATA.into());
-            }
             hasher.write(&memory.bytes);
         }
     }

@@ -47,10 +47,11 @@ impl SharedStopwatch {
     fn begin(&mut self, key: u64, node: Option<NodeId>, now: Time, findings: &mut Findings) {
         if node.is_some_and(|node| *self.begun_by.entry(key).or_insert(node) != node) {
             warn(format!(
-                "two nodes have begun `{}` with the same key, and only the first one counts: put `cx.me` into the key, or \
+                "two nodes have begun `{}` with the same key, so it has no value: put `cx.me` into the key, or \
                  begin it in the probe",
                 self.metric
             ));
+            findings.withhold(self.metric);
         }
         self.stopwatch.begin(key, now, findings);
     }

@@ -106,6 +106,12 @@ def difference(ours, theirs):
     return None if is_same else f"{ours} against {theirs}"
 
 
+def is_withheld(value, results):
+    """Whether the run has left a figure empty, and has said so. The raw tables still give the wrong one."""
+    is_empty = value is None or (isinstance(value, Samples) and not value.values and not value.censored)
+    return is_empty and any("no value" in warning for warning in results.warnings)
+
+
 def compare(folder, core, draw, by_hand=None, laws=(), parts=None):
     """`draw` makes a scenario from a `Random`. `by_hand` has the test of each metric that no draw can check.
 
@@ -123,7 +129,7 @@ def compare(folder, core, draw, by_hand=None, laws=(), parts=None):
         try:
             for metric, value in reported(results).items():
                 seen[metric].add(repr(vars(value) if isinstance(value, Samples) else value))
-                if metric not in functions:
+                if metric not in functions or is_withheld(value, results):
                     continue
                 theirs = functions[metric](run)
                 ours = lower_bound(results, metric) if value is None and not pd.isna(theirs) else value

@@ -115,8 +115,8 @@ def test_wrong_use_raises_an_exception(call, error, words):
 FAILURES = {
     "batch.assign(0, 3)": ["IndexError", "no worker 3", ".py:5"],
     "return {0: 0}": ["expected None", "not {0: 0}", ".py:5"],
-    "kept.append(batch); batch.wake(1); kept[0].fits(0, 0)": ["only in the call of `schedule`", ".py:5"],
-    "kept.append(batch.tasks); batch.wake(1); kept[0][0]": ["only in the call of `schedule`", ".py:5"],
+    "batch.wake(1); kept.pop().fits(0, 0) if kept else kept.append(batch)": ["only in the call of `schedule`", ".py:5"],
+    "batch.wake(1); kept.pop()[0] if kept else kept.append(batch.tasks)": ["only in the call of `schedule`", ".py:5"],
     "self.batch = batch": ["`self.batch` of `Mine` cannot be copied"],
 }
 

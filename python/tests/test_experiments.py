@@ -126,8 +126,8 @@ def test_shared_state_is_a_warning_of_python(folder):
         def on_start(self, cx, log):
             self.seen.append(cx.me)
 
-    with pytest.warns(UserWarning, match="the class attribute `Sharing.seen`"):
-        assert seedbed.run(SMALL, protocol=Sharing).holds
+    with pytest.raises(seedbed.SeedbedError, match="the class attribute `Sharing.seen`"):
+        seedbed.run(SMALL, protocol=Sharing)
 
 
 def test_the_argument_protocol_replaces_the_cases_that_set_one(folder):
@@ -142,9 +142,9 @@ def test_a_check_for_one_protocol_applies_to_its_class(folder):
         seedbed.check("mine.toml", protocol=f"{folder.path}/mine.py:Mine")
 
 
-def test_a_constant_that_the_caller_has_changed_gives_a_warning(folder, monkeypatch):
+def test_a_constant_that_the_caller_has_changed_is_refused(folder, monkeypatch):
     monkeypatch.setattr(InFile, "fanout", 3)
-    with pytest.warns(UserWarning, match="`InFile.fanout` differs from what"):
+    with pytest.raises(seedbed.SeedbedError, match="`InFile.fanout` differs from what"):
         seedbed.check(SMALL, protocol=InFile, seeds=1)
 
 

@@ -132,7 +132,7 @@ def test_each_kind_of_command_counts(figures):
     )
     expected = {"writes": 5, "reads": 4, "deletions": 3, "outdated": 4, "lost": 0, "buried": 0, "documents": 1, "tombstones": 0}
     assert {metric: values[metric] for metric in expected} == expected
-    assert values["spread_ms"].values[0] == 10
+    assert values["spread_ms"].values[0] == 1 + 10  # a sync and a message
 
 
 @pytest.mark.parametrize(

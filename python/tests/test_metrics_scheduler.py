@@ -205,6 +205,7 @@ def compare_draws(tmp_path, draw, by_hand=None, parts=None):
     by_hand = (by_hand or {}) | {"recomputed_tasks": test_lost_data_are_computed_again}
     by_hand |= dict.fromkeys(["jobs_formula", "error_formula"], test_formulas_take_the_share_of_whole_workers)
     by_hand |= {"longest_line": test_the_longest_line_has_the_tasks_without_a_core}
+    by_hand |= {"task_failure_cause": test_a_failed_task_has_its_cause}
     by_hand |= dict.fromkeys(OVERRIDES, test_decisions_that_pass_a_policy_by_are_counted)
     laws = [tasks_are_conserved, shares_are_shares, copies_have_one_row_each, tasks_know_their_workload]
     compare(tmp_path, "scheduler", draw, by_hand, laws, parts)
@@ -224,6 +225,7 @@ protocol = "scheduler"
 run = { duration = "200s", seeds = 1 }
 cluster.nodes = 5
 network.latency = "1us"
+disk.sync = "0s"
 params.validation = "none"
 workload = { kind = "constant", every = "10s", count = 10, command.work = "2s" }
 """
@@ -433,9 +435,14 @@ def test_a_job_frees_its_further_workers_when_the_hub_gives_it_up(tmp_path, paus
     (tmp_path / "jobs.swf").write_text("".join(job + " -1" * 13 + "\n" for job in ["1 0 0 500 2", "2 1 0 500 1"]))
     scenario = PLAIN.replace('command.work = "2s"', 'command.jobs = "jobs.swf"').replace("nodes = 5", "nodes = 3")
     scenario += f'params.queue = "first-fit"\nfault = [{{ kind = "pause", target = "{paused}", at = "15s" }}]'
-    results, _ = run_with_tables(tmp_path, scenario)
+    results, run = run_with_tables(tmp_path, scenario)
     assert not results.rows("violations")
-    assert results.runs.utilisation[0] == approx((190 + 5) / (200 + 15))
+    assert definitions("scheduler")["utilisation"](run) == approx((190 + 5) / (200 + 15))
+
+
+def test_a_failed_task_has_its_cause(figures):
+    too_large = figures(workload__command__cores=64, params__patience="5s")
+    assert too_large.failed_tasks > 0 and too_large.task_failure_cause == "no worker could take it within `patience`"
 
 
 def test_the_longest_line_has_the_tasks_without_a_core(figures):
@@ -504,7 +511,7 @@ def test_submissions_reach_a_hub(run_plain, hubs):
             },
             "a revoked copy has kept computing",
         ),
-        ({"class": [{"name": "some", "count": 3, "busy_watts": 1}]}, "`energy_j` leaves out"),
+        ({"class": [{"name": "some", "count": 3, "busy_watts": 1}]}, "`energy_j` has no value"),
         ({"class": [{"name": "some", "count": 3, "price": 1}]}, "has no `price`"),
         ({"policy__queue": "fair"}, "only one user"),
         ({"params__saboteur": [{"kind": "colluding", "share": 0.1}]}, "selects no worker"),

@@ -2,7 +2,6 @@
 
 import importlib
 import sys
-import warnings
 
 import pytest
 import seedbed
@@ -98,11 +97,12 @@ def classes(settings, helper):
     return [ByModule, ByFunction, ByImport, ByBase, helper.InFile]
 
 
-def warned_of(cls):
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
+def refused_for(cls):
+    try:
         name_of(cls)
-    return [str(warning.message).split("`")[1] for warning in caught]
+    except seedbed.SeedbedError as error:
+        return [str(error).split("`")[1]]
+    return []
 
 
 @pytest.mark.parametrize(
@@ -111,7 +111,9 @@ def warned_of(cls):
         ("pass", []),
         ("settings.ALPHA = 7.0", ["ALPHA"]),
         ("settings.ALPHA = None", ["ALPHA"]),
-        ("settings.BIAS = settings.ROOT = settings.HIGH = 0", ["BIAS", "ROOT", "HIGH"]),
+        ("settings.BIAS = 0", ["BIAS"]),
+        ("settings.ROOT = 0", ["ROOT"]),
+        ("settings.HIGH = 0", ["HIGH"]),
         ("settings.WEIGHTS.append(3)", ["WEIGHTS"]),
         ("settings.OPTIONS['depth'] = 3", ["OPTIONS"]),
         ("settings.CONFIG.alpha = 2.0", ["CONFIG"]),
@@ -120,10 +122,10 @@ def warned_of(cls):
         ("helper.LIMIT = 6", ["LIMIT"]),
     ],
 )
-def test_a_change_in_any_module_that_a_class_reaches_is_a_warning(modules, change, names):
+def test_a_change_in_any_module_that_a_class_reaches_is_refused(modules, change, names):
     exec(change, dict(modules))
     for cls in classes(**modules):
-        assert warned_of(cls) == names, cls
+        assert refused_for(cls) == names, cls
 
 
 def test_a_change_in_a_module_that_a_class_does_not_reach_is_no_warning(modules):
@@ -131,7 +133,7 @@ def test_a_change_in_a_module_that_a_class_does_not_reach_is_no_warning(modules)
         pass
 
     modules["settings"].ALPHA = 7.0
-    assert warned_of(Apart) == []
+    assert refused_for(Apart) == []
 
 
 def test_an_experiment_resumes_whatever_was_imported_or_cached_in_between(folder):

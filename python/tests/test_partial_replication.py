@@ -119,6 +119,7 @@ def test_the_four_metrics_follow_from_the_requests(folder, source):
     """No message arrives, so a read reflects exactly the earlier updates at its own node, of all fields of the document."""
     clients = """
         network.loss = 1.0
+        disk.sync = "0s"
         workload.kind = "closed"
         workload.clients = 2
         workload.think = { distribution = "exponential", mean = "200ms" }

@@ -141,9 +141,9 @@ def test_a_cached_draw_stays_in_its_run_and_an_own_seed_holds_in_its_call(folder
     """)
 
 
-def test_shared_state_and_misspelt_hooks_give_warnings(folder):
+def test_shared_state_is_an_error_and_a_misspelt_hook_gives_a_warning(folder):
     write(folder, f"seen = []\ndef on_results(self): pass\n{CHOOSE}self.seen.append(task.id); return workers[0]", FEW_TASKS)
-    warnings = "\n".join(folder.run("--no-report").warnings)
+    warnings = "\n".join(folder.run("--no-report", code=2).warnings)
     assert "the class attribute `Mine.seen`" in warnings
     assert "did you mean `on_result`" in warnings
 

@@ -108,6 +108,7 @@ cluster.nodes = 2
 run = { duration = "19500ms", seeds = 1 }
 policy.trust = "none"
 network.latency = "1us"
+disk.sync = "0s"
 sweep = [{ name = "n", key = "cluster.nodes", values = [2] }]
 workload = { kind = "constant", every = "1s", command.work = "2s" }
 """

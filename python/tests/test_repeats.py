@@ -62,7 +62,7 @@ def test_a_repeat_in_another_process_names_the_first_value_that_differs(folder, 
         ("self.params.names.append(1)", "`Params.names`"),
     ],
 )
-def test_shared_state_gives_a_warning_and_does_not_reach_the_next_run(folder, statement, words):
+def test_a_run_that_changes_shared_state_gets_no_verdict_and_no_figures(folder, statement, words):
     source = f"""
     import itertools
     SEEN, COUNT, IDS = [], 0, itertools.count()
@@ -80,9 +80,9 @@ def test_shared_state_gives_a_warning_and_does_not_reach_the_next_run(folder, st
             self.shared.set(len(SEEN) + COUNT + len(self.peers) + len(kept) + len(self.params.names))
     """
     folder.protocol(source)
-    said = folder.seedbed("run", "mine.toml", "--jobs", 1, "--out", "out")
-    assert said.count("warning: a run has changed") == 1 and words in said
-    assert len({run["shared"] for run in folder.rows("out/runs.csv")}) == 1
+    said = folder.seedbed("run", "mine.toml", "--jobs", 1, "--out", "out", code=2)
+    assert "has changed" in said and words in said
+    assert {(run["verdict"], run["shared"]) for run in folder.rows("out/runs.csv")} == {("not-judged", "")}
 
 
 def test_constants_loggers_and_caches_give_no_warning(folder):

@@ -280,6 +280,26 @@ def test_a_check_finds_a_file_that_only_native_code_reads(folder):
     assert json.loads((folder.path / "out/run.json").read_text())["checks"] == 1
 
 
+def test_runs_that_call_native_code_are_not_reused(folder):
+    source = """
+    import ctypes
+    LIBC = ctypes.CDLL(None)
+    class Mine(seedbed.Node):
+        x = seedbed.Number()
+        def on_start(self, cx, log):
+            if cx.me == 0:
+                text = ctypes.create_string_buffer(9)
+                LIBC.read(LIBC.open(b"table.txt", 0), text, 8)
+                self.x.set(int(text.value))
+    """
+    folder.protocol(source)
+    for value in "112":
+        folder.write("table.txt", value)
+        line, made = update(folder)
+        assert (made, measured(folder)) == (2, value), line
+    assert "uses native code through `ctypes`" in line
+
+
 def test_only_the_runs_that_write_files_are_made_again(folder):
     source = """
     # A word such as environment, or key_exists(key), means nothing.

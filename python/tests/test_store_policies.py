@@ -148,10 +148,12 @@ def test_a_replica_that_chooses_itself_is_a_violation(folder):
     assert "mine.py:3" in message
 
 
-def test_belady_refuses_requests_that_it_cannot_know_ahead(folder):
-    folder.write("mine.toml", f'policy.eviction = "belady"{EDGES}')
-    with pytest.raises(seedbed.SeedbedError, match="must know all requests ahead"):
-        seedbed.run("mine.toml", set={"workload.command.per_seed": True}, report=False, progress=False)
+def test_belady_knows_the_requests_of_each_seed_ahead(folder):
+    hits = {}
+    for policy in ("belady", "lru"):
+        folder.write("mine.toml", f'policy.eviction = "{policy}"{EDGES}')
+        hits[policy] = seedbed.run("mine.toml", seeds=3, report=False, progress=False).runs["hit_percent"]
+    assert hits["belady"].nunique() > 1 and (hits["belady"] > hits["lru"]).all()
 
 
 @pytest.mark.parametrize(

@@ -124,7 +124,7 @@ def test_the_metrics_of_one_update_are_those_of_its_messages(folder):
     folder.protocol(COUNTER, ONE_UPDATE + 'fault = [{ kind = "partition", sides = ["3"], at = "0s" }]', nodes=4)
     [run, _] = folder.run("--set", "check=[]").rows("runs")
     assert float(run["residue"]) == 1 / 4
-    assert float(run["visibility_ms.p50"]) == 10
+    assert float(run["visibility_ms.p50"]) == 1 + 10  # a sync and a message
     plain = COUNTER.replace("else record)", "else record, size=4)")
     folder.protocol(plain, ONE_UPDATE, nodes=4)
     assert folder.run(out="plain").rows("runs")[0]["gossip_bytes"] == run["gossip_bytes"]

@@ -223,4 +223,4 @@ def test_nodes_cannot_share_a_lock(folder):
                 await cx.sleep(0.5)
     """
     folder.protocol(source)
-    assert "a task of another node or life waits for this lock" in folder.log(code=1)
+    assert "the class attribute `Mine.lock`, which all nodes share" in folder.log(code=2)

@@ -12,11 +12,11 @@ class Mine(seedbed.Node):
 
 def test_one_named_check_does_not_switch_off_the_others(folder):
     folder.protocol(UNSAFE, 'check = [{ check = "fine" }]')
-    with pytest.warns(UserWarning, match="`always safe` is violated"):
-        results = seedbed.run("mine.toml", jobs=1)
-    assert results.holds
+    results = seedbed.run("mine.toml", jobs=1)
+    assert not results.holds and not seedbed.load(results.folder).holds
     assert [(it.role, it.outcome) for it in results.verdicts] == [("named", "held"), ("unnamed", "violated")]
-    assert not seedbed.run("mine.toml", jobs=1, strict=True).holds
+    with pytest.raises(AssertionError, match="always safe"):
+        seedbed.check("mine.toml", jobs=1)
     with pytest.raises(AssertionError, match="always safe"):
         seedbed.hunt("mine.toml", runs=1, jobs=1)
 
@@ -76,14 +76,13 @@ def test_a_stopwatch_censors_what_has_not_ended(folder):
     assert samples == [(100, "false"), (200, "false"), (200, "true"), (1000, "true")]
 
 
-def test_doubtful_durations_give_warnings_and_a_liar_is_measured(folder):
+def test_a_doubtful_duration_has_no_value_and_a_liar_is_measured(folder):
     source = """
     class Mine(seedbed.Node):
-        delay_s, offset_s = seedbed.Samples(), seedbed.Samples(signed=True)
+        offset_s = seedbed.Samples(signed=True)
         wait_s, ticks = seedbed.Stopwatch(), seedbed.Counter()
         async def on_start(self, cx, log):
             await cx.sleep(0.5)
-            self.delay_s.add(-1)
             self.offset_s.add(-1)
             self.wait_s.begin("request 1")
             self.ticks.add()
@@ -91,10 +90,12 @@ def test_doubtful_durations_give_warnings_and_a_liar_is_measured(folder):
     folder.protocol(source, 'fault = [{ kind = "byzantine", target = 0 }]')
     results = folder.run("--seeds", 1)
     warnings = "\n".join(results.warnings)
-    assert "`delay_s` has got a negative duration" in warnings
     assert "offset_s" not in warnings
     assert "two nodes have begun `wait_s`" in warnings
-    assert results.rows("runs")[0]["ticks"] == "3"
+    assert [results.rows("runs")[0][name] for name in ("ticks", "wait_s.mean")] == ["3", ""]
+
+    folder.protocol(source.replace("signed=True", ""))
+    assert "negative duration" in folder.seedbed("run", "mine.toml", code=1)
 
 
 def test_violations_show_values(folder):

@@ -219,6 +219,26 @@ fn is_true<'e>(
     Some(relation.sign.holds(left.value?, bound?))
 }
 
+/// The figures to which the scenario has given names.
+pub(crate) fn named_numbers(data: &Data<'_>) -> Vec<Number> {
+    let terms = Terms::new(data);
+    let number = |(name, text): (&str, &str)| {
+        let figure = Figure::parse(text).ok()?;
+        let mut number = figure.number(name.into(), data, &terms)?;
+        // A new axis changes what it means, without any change of the document.
+        let is_ranking = matches!(figure.reduction, Reduction::First(_));
+        number.warnings.extend(pooling_note(data, &figure.runs(data)).filter(|_| !is_ranking));
+        Some(number)
+    };
+    crate::model_notes::named_numbers(data.experiment).filter_map(number).collect()
+}
+
+fn pooling_note<'e>(data: &Data<'e>, runs: &[&'e Run]) -> Option<String> {
+    let pooled = data.varying(runs);
+    (!pooled.is_empty())
+        .then(|| format!("A figure pools the runs of all values of {}.", pooled.join(" and ")))
+}
+
 /// The figures of the answer, and then those of the charts at each point.
 pub(crate) fn numbers(data: &Data<'_>) -> Vec<Number> {
     let mut figures: Vec<(String, Figure)> = Vec::new();
@@ -252,12 +272,7 @@ pub(crate) fn numbers(data: &Data<'_>) -> Vec<Number> {
     figures.extend(at_points.take(CHARTED_NUMBERS_MAX));
     let (terms, mut seen) = (Terms::new(data), OrderedSet::new());
     figures.retain(|(text, _)| seen.insert(text.replace([' ', '`', '"'], "").replace("[]", "")));
-    let number = |(formula, figure): (String, Figure)| {
-        let Computed { text, mut notes, .. } = figure.shown(data, &terms)?;
-        notes.retain(|note| note.starts_with(MARK));
-        Some(Number { formula, text, warnings: notes })
-    };
-    figures.into_iter().filter_map(number).collect()
+    figures.into_iter().filter_map(|(formula, figure)| figure.number(formula, data, &terms)).collect()
 }
 
 /// The formulas of the figures in a part of an answer.
@@ -359,12 +374,23 @@ impl Figure {
         Some(computed)
     }
 
-    fn compute<'e>(&self, data: &Data<'e>, terms: &Terms<'_, 'e>) -> Option<Computed> {
+    /// As a piece.
+    fn number<'e>(&self, formula: String, data: &Data<'e>, terms: &Terms<'_, 'e>) -> Option<Number> {
+        let Computed { text, mut notes, .. } = self.shown(data, terms)?;
+        notes.retain(|note| note.starts_with(MARK));
+        Some(Number { formula, text, warnings: notes })
+    }
+
+    fn runs<'e>(&self, data: &Data<'e>) -> Vec<&'e Run> {
         let is_there = |run: &&'e Run| {
             self.point.is_none_or(|point| point == run.point)
                 && self.formula.first_places().iter().all(|place| data.key(run, &place.key) == place.value)
         };
-        let runs: Vec<&Run> = data.experiment.runs.iter().filter(is_there).collect();
+        data.experiment.runs.iter().filter(is_there).collect()
+    }
+
+    fn compute<'e>(&self, data: &Data<'e>, terms: &Terms<'_, 'e>) -> Option<Computed> {
+        let runs = self.runs(data);
         let column = self.formula.only_name().and_then(|name| data.column(name));
         if let Some(column) = column.filter(|column| column.role == Role::Text) {
             let (_, text) = tables::commonest(data, &column.name, &runs)?;
@@ -416,7 +442,7 @@ impl Figure {
         );
         if censored.is_any() {
             notes.push(format!(
-                "{MARK} Some values are censored: they timed out or had not ended when their run did."
+                "{MARK} Some values are censored: they failed, timed out or had not ended when their run did."
             ));
         }
         if self.reduction == Reduction::Statistic(Statistic::Mean) {
@@ -427,13 +453,15 @@ impl Figure {
                 notes.extend(never_seen(&measure.pool(data, terms, &runs)));
             }
         }
-        let pooled = data.varying(&runs);
+        let unfinished = crate::unfinished::note(&measure.metrics(), data, &runs);
+        let text = if unfinished.is_some() { text + MARK } else { censored.marked(text) };
+        notes.extend(unfinished.map(|note| format!("{MARK} {note}")));
         // A constant, such as the 0 in the condition `a - b > 0`, is the same in all runs.
         let is_constant = self.formula.names().into_iter().all(|name| terms.is_constant(name));
-        if !pooled.is_empty() && !is_constant && matches!(self.reduction, Reduction::Statistic(_)) {
-            notes.push(format!("A figure pools the runs of all values of {}.", pooled.join(" and ")));
+        if !is_constant && matches!(self.reduction, Reduction::Statistic(_)) {
+            notes.extend(pooling_note(data, &runs));
         }
-        Some(Computed { value, unit, text: censored.marked(text), notes })
+        Some(Computed { value, unit, text, notes })
     }
 
     /// Its value in a unit, and the same with its interval as text.

@@ -8,7 +8,8 @@ use crate::figures::plain;
 pub(crate) const MARK: &str = "*";
 
 /// What censored values are, after their number.
-const MEANING: &str = "they timed out or had not ended when their run did, so they are only lower bounds";
+const MEANING: &str =
+    "they failed, timed out or had not ended when their run did, so they are only lower bounds";
 
 /// Of how many values one must be censored, so that their mean says too little and the median takes its place.
 const MUCH_ONE_IN: usize = 100;

@@ -374,6 +374,7 @@ fn run_record(run: &Run) -> Vec<String> {
     let verdict = match run.verdict {
         Verdict::Holds => "holds",
         Verdict::Violated => "violated",
+        Verdict::NotJudged => "not-judged",
     };
     let meta = [run.seed.to_string(), run.digest.clone(), verdict.into(), run.violated.join(";")];
     let start = [run.point.to_string()].into_iter().chain(run.keys.iter().cloned());
@@ -393,7 +394,8 @@ fn parse_run(
     let verdict = match field(seed + 2) {
         "holds" => Verdict::Holds,
         "violated" => Verdict::Violated,
-        _ => return Err(expected(seed + 2, "`holds` or `violated`")),
+        "not-judged" => Verdict::NotJudged,
+        _ => return Err(expected(seed + 2, "`holds`, `violated` or `not-judged`")),
     };
     let value = |(role, at): (&Role, usize)| match (role, field(at)) {
         (_, "") => Ok(Value::Empty),

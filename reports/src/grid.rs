@@ -1,12 +1,14 @@
 //! A table of text, as GitHub's Markdown and as aligned columns; the module `latex` has a third form.
 
+use unicode_width::UnicodeWidthStr;
+
 use crate::Quantity;
 
 /// Columns without room in the terminal that are still named.
 const LEFT_OUT_NAMED: usize = 6;
 
 /// A table with more rows than this stands at the end of a report.
-const SHORT_ROWS_MAX: usize = 12;
+pub(crate) const SHORT_ROWS_MAX: usize = 12;
 
 /// A table to print. Marks are ticks and crosses beside the text.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -58,6 +60,11 @@ impl Grid {
     /// The same for another document, whose headings are its own.
     pub(crate) fn markdown_with_caption(&self) -> String {
         self.markdown_after(format!("Table: {}\n\n", markdown_text(&self.title)))
+    }
+
+    /// The same below a sentence that says what it shows.
+    pub(crate) fn markdown_without_title(&self) -> String {
+        self.markdown_after(String::new())
     }
 
     fn markdown_after(&self, mut text: String) -> String {
@@ -146,8 +153,9 @@ pub(crate) fn wrapped(text: &str, width: usize) -> String {
     lines.join("\n") + "\n"
 }
 
+/// The columns that a text takes in a terminal. A Chinese or Japanese letter takes two.
 pub(crate) fn length(text: &str) -> usize {
-    text.chars().count()
+    text.width()
 }
 
 /// One line without control characters: a table must not steer the terminal.

@@ -17,7 +17,8 @@ const TERMINAL_MIN: usize = 3;
 /// The number of failed commands.
 const FAILED: &str = "failed";
 /// Lists that checks and warnings already put into words.
-const LISTS: [&str; 5] = ["no_effect", "not_exercised", "uncounted", "not_judged", "also_violated"];
+const LISTS: [&str; 6] =
+    ["no_effect", "not_exercised", "uncounted", "not_judged", "also_violated", crate::unfinished::CAUSE];
 
 /// Where a table of results is shown.
 #[derive(Clone, Copy, Eq, PartialEq)]
@@ -51,6 +52,16 @@ pub(crate) fn headlines<'e>(data: &Data<'e>, summary: &[Summary], medium: Medium
         Headline { column, scale: data.scales[column.name.as_str()].clone(), has_p95 }
     };
     chosen(data, medium).into_iter().map(headline).collect()
+}
+
+/// The metrics that the results, the charts, the comparisons or the answer of a report rest on.
+pub(crate) fn shown_metrics<'e>(data: &Data<'e>) -> Vec<&'e str> {
+    let charted = data.charts.iter().chain(&data.first_chart).map(|chart| chart.y.clone());
+    let compared = data.compared.iter().map(|metric| metric.name.clone());
+    let answered = data.experiment.answers.iter().flat_map(crate::answer::formulas);
+    let formulas = charted.chain(compared).chain(answered.map(|formula| formula.text().to_owned()));
+    let columns = formulas.flat_map(|formula| metrics_in(data, &formula)).chain(chosen(data, Medium::Report));
+    columns.map(|column| column.name.as_str()).collect()
 }
 
 /// The scales of all columns, by their names.

@@ -1,8 +1,14 @@
 //! What all pages share: the document around them, tables, charts and marks. A page is one file that fetches nothing.
 
 use crate::chart::{Figure, Words};
-use crate::grid::{Cell, Grid};
+use crate::grid::{Cell, Grid, length};
 use crate::markup::{Markup, put};
+
+/// A longer name of a row wraps, so that the figures stay in sight.
+const UNBROKEN_NAME_MAX: usize = 24;
+/// The letters on a printed line of a table, and those that the gap between columns takes.
+const PAPER_LETTERS: usize = 110;
+const COLUMN_GAP: usize = 2;
 
 /// A whole page. `parts` are its sections, each with the id and the name under which the navigation lists it.
 pub(crate) fn document(title: &str, head: &Markup, parts: &[Part]) -> String {
@@ -60,7 +66,8 @@ pub(crate) fn table(grid: &Grid) -> Markup {
     let mut table = Markup::default();
     put!(
         table,
-        "<div class=\"scroll\" role=\"region\" tabindex=\"0\" aria-label=\"{}\"><table>\n",
+        "<div class=\"scroll{}\" role=\"region\" tabindex=\"0\" aria-label=\"{}\"><table>\n",
+        if least_width(grid) > PAPER_LETTERS { " beyond-paper" } else { "" },
         grid.title
     );
     put!(table, "<thead><tr>");
@@ -72,6 +79,9 @@ pub(crate) fn table(grid: &Grid) -> Markup {
         put!(table, "<tr>");
         for (at, Cell { text, is_right }) in row.iter().enumerate() {
             let (open, close) = match at < grid.keys {
+                true if length(text) > UNBROKEN_NAME_MAX => {
+                    (Markup::constant("<th scope=\"row\" class=\"long\""), Markup::constant("</th>"))
+                }
                 true => (Markup::constant("<th scope=\"row\""), Markup::constant("</th>")),
                 false => (Markup::constant("<td"), Markup::constant("</td>")),
             };
@@ -95,6 +105,18 @@ pub(crate) fn table(grid: &Grid) -> Markup {
         put!(table, "<p class=\"small\">{}</p>\n", grid.note);
     }
     table
+}
+
+/// About how many letters wide a table is if all its cells wrap.
+fn least_width(grid: &Grid) -> usize {
+    let of_column = |at: usize| {
+        let is_numeric = grid.is_numeric(at);
+        let cells = grid.rows.iter().filter_map(|row| row.get(at));
+        let texts = cells.map(|cell| if is_numeric { unbroken(&cell.text) } else { cell.text.clone() });
+        let longest_word = |text: String| text.split(' ').map(length).max();
+        texts.chain([grid.header[at].clone()]).filter_map(longest_word).max().unwrap_or(0) + COLUMN_GAP
+    };
+    (0..grid.header.len()).map(of_column).sum()
 }
 
 /// A figure that can wrap only before its interval or its number of runs.

@@ -5,6 +5,7 @@
 //! PNG and PDF, `report.html`, `report.md`, `tables.tex`, `figures.tex`, `tables.md` and `pieces/`. Same tables, same bytes. This crate
 //! knows tables, not protocols, and of the project's crates it depends only on `seedbed-sort`.
 
+mod alerts;
 pub mod answer;
 mod baseline;
 mod broken;
@@ -42,6 +43,7 @@ pub mod requests;
 mod rows;
 pub mod samples;
 pub mod scale;
+mod setup;
 pub mod stats;
 mod summary;
 mod tables;

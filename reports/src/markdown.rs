@@ -14,14 +14,19 @@ pub(crate) fn report(report: &Report<'_, '_>) -> String {
     let here = |it: &Figure| figure("", it);
     let mut blocks =
         vec![format!("# {}", prose(&opening.title)), format!("**Question:** {}", prose(&opening.question))];
+    blocks.extend(opening.alerts.failed_as_markdown());
+    blocks.push(prose(&opening.alerts.unfinished.join(" ")));
     if let Some(preview) = Preview::of(experiment) {
         blocks.push(format!("**Preview:** {}", prose(&preview.sentences())));
         blocks.push(format!("    {}", preview.whole_command.replace(char::is_control, " ")));
     }
     for (at, part) in opening.answer.iter().enumerate() {
-        blocks.push(if at == 0 { format!("**Answer:** {}", prose(part)) } else { prose(part) });
+        let text = prose(&part.text);
+        blocks.push(if at == 0 { format!("**Answer:** {text}") } else { text });
+        blocks.extend(part.table.as_ref().map(Grid::markdown_without_title));
     }
-    blocks.extend(experiment.warnings().map(|warning| format!("**Warning:** {}.", prose(warning))));
+    let warnings = experiment.warnings().chain(report.chart_warning.as_deref());
+    blocks.extend(warnings.map(|warning| format!("**Warning:** {}.", prose(warning))));
     blocks.push(prose(&opening.caveats.join(" ")));
     blocks.push(prose(&opening.verdict));
     for check in report.verdicts.others().filter(|check| check.role == CheckRole::Unchecked) {

@@ -5,6 +5,9 @@ use crate::rows::{About, Section};
 
 const MODEL: &str = "model";
 const OPEN_WORK: &str = "open work";
+const NUMBER: &str = "number";
+/// Stands between the name of a number and its figure. No name contains it.
+const NAME_END: &str = " = ";
 
 /// A limit of the model. It follows the answer, in the terminal and in the report.
 #[must_use]
@@ -18,8 +21,19 @@ pub fn advice_on_open_work(sentence: &str) -> About {
     About { section: Section::Note, key: OPEN_WORK.into(), value: sentence.into() }
 }
 
+/// A figure, as an answer would write it between braces, whose piece has this name.
+#[must_use]
+pub fn named_number(name: &str, figure: &str) -> About {
+    About { section: Section::Note, key: NUMBER.into(), value: format!("{name}{NAME_END}{figure}") }
+}
+
+/// The name and the figure of each [`named_number`].
+pub(crate) fn named_numbers(experiment: &Experiment) -> impl Iterator<Item = (&str, &str)> {
+    with_key(experiment, NUMBER).filter_map(|row| row.split_once(NAME_END))
+}
+
 pub(crate) fn has_own_place(row: &About) -> bool {
-    row.section == Section::Note && [MODEL, OPEN_WORK].contains(&row.key.as_str())
+    row.section == Section::Note && [MODEL, OPEN_WORK, NUMBER].contains(&row.key.as_str())
 }
 
 pub(crate) fn of_model(experiment: &Experiment) -> impl Iterator<Item = &str> {

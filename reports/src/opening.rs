@@ -1,12 +1,14 @@
-//! What a report opens with: its question, its answer and its main chart.
+//! What a report opens with: its question, what went wrong, its answer and its main chart.
 //!
 //! A scenario need not have any of them. Its first chart then gives the question and the answer, and without a chart its
 //! first metric does.
 
+use crate::alerts::Alerts;
 use crate::answer::AnswerText;
 use crate::broken::{self, CheckResult};
 use crate::chart::{Figure, Finding, finding, grouped};
 use crate::data::Data;
+use crate::grid::Grid;
 use crate::main_metrics::main_metrics;
 use crate::rows::{About, Chart, ChartKind, Column, Run, Section, Verdict};
 use crate::scale::split_unit;
@@ -33,14 +35,26 @@ const QUESTIONS: [(&str, &str); 5] = [
 pub(crate) struct Opening {
     pub(crate) title: String,
     pub(crate) question: String,
-    /// The answer, in paragraphs.
-    pub(crate) answer: Vec<String>,
+    pub(crate) alerts: Alerts,
+    pub(crate) answer: Vec<Paragraph>,
     /// What qualifies the answer.
     pub(crate) caveats: Vec<String>,
     /// How many runs there were, and what the checks found.
     pub(crate) verdict: String,
     /// The place of the main chart among all charts: the first one that shows something.
     pub(crate) main: Option<usize>,
+}
+
+/// A part of an answer. One that depends on several axes has a table below its sentence.
+pub(crate) struct Paragraph {
+    pub(crate) text: String,
+    pub(crate) table: Option<Grid>,
+}
+
+impl From<String> for Paragraph {
+    fn from(text: String) -> Self {
+        Self { text, table: None }
+    }
 }
 
 impl Opening {
@@ -50,7 +64,7 @@ impl Opening {
         verdicts: &Verdicts,
         figures: &[Figure],
         filled: AnswerText,
-        winners: Vec<String>,
+        winners: Vec<Paragraph>,
     ) -> Opening {
         let experiment = data.experiment;
         let head = |key: &str| {
@@ -58,17 +72,18 @@ impl Opening {
                 |row: &&About| row.section == Section::Head && row.key == key && !row.value.is_empty();
             experiment.about.iter().find(is_it).map(|row| row.value.clone())
         };
-        let AnswerText { parts: mut answer, notes: mut caveats } = filled;
+        let AnswerText { parts, notes: mut caveats } = filled;
+        let mut answer: Vec<Paragraph> = parts.into_iter().map(Paragraph::from).collect();
         let mut question = head("question");
         if answer.is_empty() || question.is_none() {
             let found = data.charts.chunk_by(|one, next| one.name == next.name).find_map(|metrics| {
                 metrics.iter().filter_map(|chart| finding(chart, data)).reduce(Finding::and)
             });
             let found = found.or_else(|| finding_of_overview(data));
-            if let Some(Finding { question: asked, sentences, notes }) = found {
+            if let Some(Finding { question: asked, paragraphs, notes }) = found {
                 question.get_or_insert(asked);
                 if answer.is_empty() {
-                    answer = sentences;
+                    answer = paragraphs;
                     caveats.splice(..0, notes);
                 }
             }
@@ -80,15 +95,17 @@ impl Opening {
             );
             answer.splice(..0, winners);
         }
-        if !answer.iter().any(|part| part.contains(['±', '['])) {
+        let cells = answer.iter().flat_map(|part| &part.table).flat_map(|table| table.rows.iter().flatten());
+        let mut texts = answer.iter().map(|part| &part.text).chain(cells.map(|cell| &cell.text));
+        if !texts.any(|text| text.contains(['±', '['])) {
             caveats.retain(|caveat| caveat != crate::figures::ESTIMATES);
         }
-        answer.extend(crate::unfinished::sentences(data));
         caveats.extend(crate::model_notes::of_model(experiment).map(String::from));
         caveats.extend(experiment.about.iter().filter(|row| row.is_caveat()).map(|row| row.value.clone()));
         Opening {
             title: head("title").unwrap_or_else(|| "Experiment".into()),
             question: question.unwrap_or_else(|| "Do the checks hold?".into()),
+            alerts: Alerts::new(data, verdicts, &crate::headlines::shown_metrics(data)),
             answer,
             caveats,
             verdict: verdict(experiment, verdicts, data.points().len()),
@@ -190,7 +207,8 @@ fn verdict(experiment: &Experiment, verdicts: &Verdicts, points: usize) -> Strin
     let results = broken::results(&experiment.checks, verdicts);
     let named = verdicts.shown(&experiment.checks).map(|check| verdicts.of(check));
     let checks: Vec<_> = named.chain(verdicts.others().cloned()).collect();
-    let has_all_held = checks.iter().all(|check| check.result() == CheckResult::Held);
+    let has_all_held = checks.iter().all(|check| check.result() == CheckResult::Held)
+        && experiment.runs.iter().all(|run| run.verdict != Verdict::NotJudged);
     let violated = experiment.runs.iter().filter(|run| run.verdict == Verdict::Violated).count();
     let summary = match (checks.len(), violated) {
         (0, 0) => format!("{size}; the scenario has no checks."),

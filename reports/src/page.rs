@@ -53,22 +53,29 @@ fn about(experiment: &Experiment, section: Section) -> impl Iterator<Item = &Abo
     experiment.about.iter().filter(move |row| row.section == section)
 }
 
-/// The question, the answer with its warnings, and the main chart.
+/// The question, what went wrong, the answer with its warnings, and the main chart.
 fn head(report: &Report<'_, '_>) -> Markup {
     let (experiment, opening) = (report.data.experiment, &report.opening);
     let mut head = Markup::default();
     put!(head, "<p class=\"question\">{}</p>\n", prose(&opening.question));
-    let is_bad = experiment.has_failed() || report.verdicts.others().any(|check| check.violated > 0);
+    let is_bad = experiment.has_failed() || opening.alerts.has_failed();
     let class = if is_bad { "answer bad" } else { "answer" };
     put!(head, "<div class=\"{}\" id=\"answer\">\n", class);
+    put!(head, "{}", opening.alerts.failed_as_html(opening.alerts.heading, None));
+    if !opening.alerts.unfinished.is_empty() {
+        put!(head, "<p class=\"warning\">{}</p>\n", prose(&opening.alerts.unfinished.join(" ")));
+    }
     if let Some(preview) = Preview::of(experiment) {
         put!(head, "<p><strong>Preview:</strong> {}</p>\n", prose(&preview.sentences()));
         put!(head, "{}", command(preview.whole_command));
     }
     for part in &opening.answer {
-        put!(head, "<p>{}</p>\n", prose(part));
+        put!(head, "<p>{}</p>\n", prose(&part.text));
+        if let Some(grid) = &part.table {
+            put!(head, "{}", table(grid));
+        }
     }
-    for warning in experiment.warnings() {
+    for warning in experiment.warnings().chain(report.chart_warning.as_deref()) {
         put!(head, "<p class=\"warning\"><strong>Warning:</strong> {}.</p>\n", prose(warning));
     }
     match is_bad {
@@ -157,7 +164,7 @@ fn details(data: &Data<'_>, summary: &[Summary]) -> Grid {
     }
 }
 
-fn violations(experiment: &Experiment, all: &[Violation], file: &str) -> Markup {
+pub(crate) fn violations(experiment: &Experiment, all: &[Violation], file: &str) -> Markup {
     let mut list = Markup::default();
     let listed = listed(all);
     for Violation { check, point, seed, at_s, message, command: text } in &listed {
@@ -330,5 +337,5 @@ const FIGURES: &str = "<h3>How the figures are computed</h3>
 same weight for each run. Intervals of quantiles use ranks; ∞ means that there are too few runs to bound the quantile. \
 Quantiles interpolate between the nearest ranks (type 7 of Hyndman and Fan). If a metric has many values per run, its \
 median, percentiles, minimum and maximum are those of the values of all runs together. A value is censored if what it \
-measures timed out, or had not ended when the run did. Quantiles take censored values into account (Kaplan-Meier); means leave them out.</p>
+measures failed, timed out, or had not ended when the run did. Quantiles take censored values into account (Kaplan-Meier); means leave them out.</p>
 ";

@@ -89,3 +89,11 @@ pub fn listed(names: &[String], conjunction: &str) -> String {
         }
     }
 }
+
+/// Places of a sweep as a list. Those of several axes have commas themselves, so they get brackets.
+pub(crate) fn places_listed(places: &[String]) -> String {
+    let bracketed = |place: &String| {
+        if places.len() > 1 && place.contains(',') { format!("[{place}]") } else { place.clone() }
+    };
+    listed(&places.iter().map(bracketed).collect::<Vec<_>>(), "and")
+}

@@ -12,7 +12,7 @@ use crate::rows::{Chart, Row};
 use crate::summary::{self, Summary};
 use crate::thinning::Thinned;
 use crate::{Error, Experiment, Result, Verdicts, chart, markdown, overlay, page, tables, terminal};
-use crate::{charted, paired, samples};
+use crate::{charted, paired, samples, setup};
 use seedbed_sort::ColdSort;
 use std::path::{Path, PathBuf};
 
@@ -37,6 +37,7 @@ pub struct Rendered {
     pub(crate) failures: Option<String>,
     pub(crate) matrices: Vec<Grid>,
     pub(crate) answer: AnswerText,
+    pub(crate) chart_warning: Option<String>,
 }
 
 /// All that a page or a text is made of.
@@ -51,6 +52,8 @@ pub(crate) struct Report<'d, 'e> {
     /// The figures of the overlay, and its charts.
     pub(crate) overlay: Option<Grid>,
     pub(crate) graphs: Vec<Figure>,
+    /// What the PNG and PDF files cannot show.
+    pub(crate) chart_warning: Option<String>,
 }
 
 impl Report<'_, '_> {
@@ -138,6 +141,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
             failures,
             matrices,
             answer,
+            chart_warning: None,
         });
     }
     let charts = dir.join("charts");
@@ -173,7 +177,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let names =
         [("results", "")].into_iter().chain(own).chain(compared.iter().map(|name| (name.as_str(), "")));
     let named = [&captioned].into_iter().chain(&grids[1..]).zip(names);
-    let named: Vec<NamedGrid<'_>> =
+    let mut named: Vec<NamedGrid<'_>> =
         named.map(|(grid, (name, label))| NamedGrid { grid, name, label }).collect();
     write("tables.tex", latex.all_tables(&named))?;
     write("figures.tex", latex.figures("figures.tex", "", rows.iter().zip(&figures)))?;
@@ -184,12 +188,19 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
     let mut pieces = Pieces::begin(dir, &latex)?;
     rows.iter().zip(&figures).try_for_each(|(chart, figure)| pieces.figure(chart, figure))?;
     graphs.iter().try_for_each(|graph| pieces.figure(&Chart::default(), graph))?;
+    let setup = setup::table(&data);
+    named.push(NamedGrid { grid: &setup, name: setup::NAME, label: "" });
     pieces.tables(&named)?;
+    // These come first, so that no other number takes their names.
+    pieces.numbers(&answer::named_numbers(&data))?;
     pieces.numbers(&answer::numbers(&data))?;
     let winners = differences.iter().filter_map(|table| table.answer(&data)).collect();
     let opening = Opening::new(&data, &verdicts, &figures, answer.clone(), winners);
     let overlay = overlay::table(&data).map(|grid| grid.limited(RESULT_ROWS_MAX, "summary.csv"));
+    let undrawable = figures.iter().chain(&graphs).filter(|figure| !figure.has_drawable_texts);
+    let chart_warning = chart::warning(undrawable.map(|figure| figure.name.as_str()));
     let report = Report {
+        chart_warning: chart_warning.clone(),
         data: &data,
         summary: &summary,
         verdicts: &verdicts,
@@ -213,6 +224,7 @@ fn render_only(extent: Extent, dir: &Path) -> Result<Rendered> {
         failures,
         matrices,
         answer,
+        chart_warning,
     })
 }
 

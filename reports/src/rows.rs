@@ -170,6 +170,9 @@ pub enum Verdict {
     Holds,
     /// At least one did not.
     Violated,
+    /// The run could not finish, or is invalid.
+    #[serde(rename = "not-judged")]
+    NotJudged,
 }
 
 /// What a run has in one of its own columns.

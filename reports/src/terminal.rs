@@ -9,7 +9,7 @@ use crate::{Experiment, Rendered, checks};
 const POINTS_MAX: usize = 40;
 
 pub(crate) fn print(rendered: &Rendered, width: usize) -> String {
-    let Rendered { experiment, verdicts, results, failures, matrices, answer, .. } = rendered;
+    let Rendered { experiment, verdicts, results, failures, matrices, answer, chart_warning, .. } = rendered;
     let mut text = results.clone().limited(POINTS_MAX, "summary.csv").columns(width);
     if let Some(failures) = failures {
         text += &format!("\n{}", wrapped(&terminal_line(failures), width));
@@ -28,8 +28,8 @@ pub(crate) fn print(rendered: &Rendered, width: usize) -> String {
     if !notes.is_empty() {
         text += &format!("\n{notes}");
     }
-    let warnings: String =
-        experiment.warnings().map(|it| format!("warning: {}\n", terminal_line(it))).collect();
+    let warnings = experiment.warnings().chain(chart_warning.as_deref());
+    let warnings: String = warnings.map(|it| format!("warning: {}\n", terminal_line(it))).collect();
     if !warnings.is_empty() {
         text += &format!("\n{warnings}");
     }

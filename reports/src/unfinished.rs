@@ -8,6 +8,9 @@ use crate::rows::{Role, Run, Value};
 /// The metrics that dropping work cannot make look better.
 const NEVER_IMPROVED: [&str; 6] = ["answered", "commands", "late", "late_share", "submitted", "validated"];
 
+/// The column that says why the tasks of a run have failed.
+pub(crate) const CAUSE: &str = "task_failure_cause";
+
 /// The answer mentions work that has failed or was cancelled from this share on.
 const DROPPED_SHARE_MIN: f64 = 0.01;
 /// Any steady load leaves some work open, so the answer mentions that only from this share on.
@@ -19,6 +22,15 @@ const OPEN_PER_RUN_MAX: f64 = 3.0;
 enum Kind {
     Tasks,
     Commands,
+}
+
+impl Kind {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Tasks => "tasks",
+            Self::Commands => "commands",
+        }
+    }
 }
 
 /// The work of one kind in some runs.
@@ -126,25 +138,51 @@ pub(crate) fn sentences(data: &Data<'_>) -> Option<String> {
     (!all.is_empty()).then(|| all.join(" "))
 }
 
+/// What qualifies a figure of these metrics in some runs, if it is one of whole runs that have left much of their work.
+pub(crate) fn note<'e>(metrics: &[&str], data: &Data<'e>, runs: &[&'e Run]) -> Option<String> {
+    if !metrics.iter().any(|metric| is_of_whole_run(metric, data) && failures::may_concern_requests(metric)) {
+        return None;
+    }
+    let points = data.by_keys(&data.varying(runs), runs);
+    let of_kind = |kind: Kind| {
+        let shares = points.iter().filter_map(|runs| {
+            let work = Work::of(kind, data, runs).hidden_by(metrics, kind);
+            let have_many_failed = work.failed >= DROPPED_SHARE_MIN * work.all
+                && work.failed > OPEN_PER_RUN_MAX * runs.len() as f64;
+            work.unfinished_share().filter(|_| have_many_failed || work.is_notable(kind, runs.len()))
+        });
+        let bound = if points.len() > 1 { "Up to " } else { "" };
+        Some(format!(
+            "{bound}{} of the {} did not finish.",
+            percentage(shares.reduce(f64::max)?),
+            kind.name()
+        ))
+    };
+    [Kind::Tasks, Kind::Commands].into_iter().find_map(of_kind)
+}
+
 /// Speaks of the point with the largest share. Each is judged alone, so that healthy ones cannot hide it.
-fn sentence(kind: Kind, data: &Data<'_>) -> Option<String> {
-    let notable = |runs: Vec<_>| {
+fn sentence<'e>(kind: Kind, data: &Data<'e>) -> Option<String> {
+    let notable = |runs: Vec<&'e Run>| {
         let work = Work::of(kind, data, &runs);
         let share = work.unfinished_share()?;
-        work.is_notable(kind, runs.len()).then(|| (share, work, runs[0]))
+        work.is_notable(kind, runs.len()).then_some((share, work, runs))
     };
     let points: Vec<_> = data.points().into_values().filter_map(notable).collect();
-    let (share, work, run) = points.iter().max_by(|one, other| one.0.total_cmp(&other.0))?;
-    let what = match kind {
-        Kind::Tasks => "tasks",
-        Kind::Commands => "commands",
-    };
-    let place = data.labels(&data.varying(&Vec::from_iter(&data.experiment.runs)), run);
+    let (share, work, runs) = points.iter().max_by(|one, other| one.0.total_cmp(&other.0))?;
+    let place = data.labels(&data.varying(&Vec::from_iter(&data.experiment.runs)), runs[0]);
     let place = if place.is_empty() { place } else { format!(" at {place}") };
     let others = match points.len() - 1 {
         0 => String::new(),
         1 => ", and some at one other point".into(),
         count => format!(", and some at {count} other points"),
     };
-    Some(format!("{} of the {what} did not finish{place} ({}){others}.", percentage(*share), work.counts()))
+    let cause = match crate::tables::commonest(data, CAUSE, runs) {
+        Some((cause, _)) if matches!(kind, Kind::Tasks) && work.failed > 0.0 => {
+            format!(" Most often, a task failed because {cause}.")
+        }
+        _ => String::new(),
+    };
+    let (share, what) = (percentage(*share), kind.name());
+    Some(format!("{share} of the {what} did not finish{place} ({}){others}.{cause}", work.counts()))
 }

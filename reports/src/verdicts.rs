@@ -31,10 +31,17 @@ pub enum CheckRole {
     Named,
     /// Some run must violate it.
     Expected,
-    /// Nothing. It is a safety check of the protocol, so runs judge it anyway.
+    /// Nothing. It is a safety check of the protocol, so it must hold anyway.
     Unnamed,
     /// It is left out.
     Unchecked,
+}
+
+impl CheckRole {
+    /// Whether a violation of such a check fails its run.
+    pub const fn must_hold(self) -> bool {
+        matches!(self, Self::Named | Self::Unnamed)
+    }
 }
 
 /// A check, and the number of runs with each outcome (`verdicts.csv`).
@@ -86,7 +93,7 @@ pub enum RunResult {
     NotJudged,
 }
 
-/// A run that did not judge a check, or violated an unnamed one (`run_verdicts.csv`).
+/// A run that did not judge a check (`run_verdicts.csv`). Before version 7 of the results, also one that violated an unnamed check.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[non_exhaustive]
 #[allow(missing_docs)]
@@ -166,7 +173,7 @@ impl Verdicts {
         others.filter(|row| !self.omitted.contains(&row.check))
     }
 
-    /// The violations of unnamed checks.
+    /// The violations of unnamed checks that `violations.csv` lacks before version 7 of the results.
     pub(crate) fn violations(&self) -> Vec<Violation> {
         let violation = |RunVerdict { point, seed, check, at_s, message, command, .. }| Violation {
             check,

@@ -43,7 +43,7 @@ fn what_cannot_be_compared_is_refused_and_nothing_is_written() {
     for (arguments, message) in [
         (["diff", "a", "absent", "--out", "d"], "absent is not a result folder, as it has no runs.csv"),
         (["diff", ".", "a", "--out", "d"], ". is not a result folder"),
-        (["diff", "a", "a", "--out", "a"], "--out a is one of the folders to compare"),
+        (["diff", "a", "a", "--out", "a"], "--out a has the results of a run"),
     ] {
         let told = fixture.seedbed(arguments);
         assert_eq!((told.code, told.out.as_str()), (2, ""), "{arguments:?}");

@@ -10,17 +10,17 @@ use std::path::Path;
 use crate::fixture::Fixture;
 
 /// The model version that the digests belong to.
-const MODEL_VERSION: u32 = 26;
+const MODEL_VERSION: u32 = 27;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 12] = [
-    ("cloud", &["0b2cdb95201e5db0", "108d0247c7788196", "799cc759be704fbb", "f023c2e9b3f132ba"]),
+    ("cloud", &["ed92cf09047abfb6", "2cd3f99093799483", "706cc99e1ccc18b3", "42c3167ee50b94b5"]),
     ("raft", &["4e5d0461a45abd8a", "3b2d742bd3a8e83e"]),
     ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "eab2fdd2847bb395", "f7932848f6abc997"]),
     ("documents", &["862fb295e9167976", "c9f50807575bcc93", "45231015315f6850", "7e3e5edd5297b5b9"]),
     ("chunks", &["7868a4348c4d92bc", "ae3344177db26ae7"]),
-    ("network", &["50314072305290e1", "7a3511178de77cbd"]),
-    ("clocks", &["ab3e5b10a445599b", "5517e287b29852d4"]),
+    ("network", &["a4be435e04db0ef8", "d0d6f407fbc9dda0"]),
+    ("clocks", &["517ce4bae7c38264", "ebd89de319249030"]),
     ("distri", &["7f713a26c6c614e1", "85164a509eb74491", "f9a7243843ee9c6b", "7faf1ac9be83b92e"]),
     (
         "districloud",

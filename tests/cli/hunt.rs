@@ -156,7 +156,7 @@ command = [
 }
 
 #[test]
-fn a_summary_names_what_was_not_judged_and_strict_mode_fails_on_it() {
+fn a_summary_names_what_was_not_judged_and_fails_on_it() {
     let fixture = Fixture::new("hunt-unjudged");
     let scenario = r#"
         protocol = "kv"
@@ -168,11 +168,11 @@ fn a_summary_names_what_was_not_judged_and_strict_mode_fails_on_it() {
     "#;
     fixture.write("dead.toml", scenario);
     for line in ["hunt dead.toml --runs 4 --jobs 1", "crashpoints dead.toml --jobs 1"] {
-        let said = printed(&fixture, 0, line);
+        let said = printed(&fixture, 1, line);
         assert!(said.contains("linearizable: not judged in "), "{said}");
         assert!(said.contains("nothing-lost: unchecked"), "{said}");
         assert!(!said.contains("every check holds"), "{said}");
-        assert!(printed(&fixture, 1, &format!("{line} --strict")).contains("no run has judged it"));
+        assert!(said.contains("no run has judged it"), "{said}");
     }
     assert!(fixture.seedbed(["explain", "dead.toml"]).err.contains("linearizable is not judged"));
 }
@@ -193,4 +193,15 @@ fn a_shrunk_file_keeps_strict_mode_the_fault_model_and_what_is_unchecked() {
         assert!(text.contains(key), "{text}");
     }
     printed(fixture.write("small.toml", text), 1, "replay small.toml --seed 0");
+}
+
+#[test]
+fn crash_points_find_a_vote_before_its_sync_on_any_disk() {
+    let fixture = Fixture::new("crashpoints-any-disk");
+    fixture.write("raft.toml", RAFT.replace("disk.sync = '20ms'\n", ""));
+    let line = "crashpoints raft.toml --set run.duration=600ms";
+    for disk in ["", " --set disk.sync=0s", " --set disk.sync=20ms"] {
+        printed(&fixture, 1, &format!("{line} --set params.flaw=vote-before-disk{disk}"));
+    }
+    printed(&fixture, 0, line);
 }

@@ -11,6 +11,7 @@ mod embedded;
 mod experiment;
 mod explore;
 mod figures;
+mod first_screen;
 mod fixture;
 mod golden;
 #[cfg(feature = "real")]

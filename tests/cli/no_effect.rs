@@ -48,7 +48,7 @@ fn each_part_without_effect_gives_one_warning() {
             "network.link = [{ from = '0', to = '1', loss = 0.1 }, { from = 'all', to = '1', loss = 0.2 }]",
             "link.0",
         ),
-        ("disk.blocking = true", "`disk.blocking`"),
+        ("disk = { blocking = true, sync = '0s' }", "`disk.blocking`"),
         ("params.bully.answer_timeout = '1s'", "no point runs `bully`"),
         ("params = { heartbeat = '10ms', raft.heartbeat = '20ms' }", "`params.raft.heartbeat` replaces it"),
         ("check = [{ check = 'bounded-messages', from = '1s' }]", "only with `always`"),
@@ -71,7 +71,9 @@ fn each_part_without_effect_gives_one_warning() {
     ];
     for (number, (lines, expected)) in cases.into_iter().enumerate() {
         fixture.write("a.toml", scenario(lines));
-        let told = fixture.run("a.toml", &number.to_string(), &[]);
+        let told = fixture.seedbed(["run", "a.toml", "--out", &number.to_string()]);
+        // A check that no run can judge also fails.
+        assert_eq!(told.code, i32::from(lines.contains("from = '9s'")), "{lines}: {told:?}");
         let mut found = warnings(&told.out);
         found.retain(|warning| !warning.contains("not judged"));
         assert!(found.len() == 1 && found[0].contains(expected), "{lines}: {found:?}");

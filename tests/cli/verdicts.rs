@@ -34,21 +34,17 @@ fn verdict(fixture: &Fixture, out: &str, check: &str, role: &str) -> Record {
 }
 
 #[test]
-fn an_unnamed_violation_is_shown_and_fails_only_in_strict_mode() {
+fn an_unnamed_violation_fails_beside_an_unrelated_check() {
     let fixture = Fixture::new("unnamed");
     fixture.write("a.toml", STALE);
     let told = run(&fixture, "lax", &[]);
-    assert_eq!(told.code, 0, "{}", told.err);
+    assert_eq!(told.code, 1, "{}", told.err);
     assert!(told.out.contains("✗  linearizable"), "{}", told.out);
     assert!(!fixture.read("lax/report.html").contains("every check held"));
     let runs = fixture.table("lax/runs.csv");
     let violating = runs.iter().find(|run| run.get("also_violated").contains("linearizable")).unwrap();
-    assert_eq!(violating.get("verdict"), "holds");
-
-    assert_eq!(run(&fixture, "strict", &["--strict"]).code, 1);
-    let replay = ["replay", "a.toml", "--seed", violating.get("seed")];
-    assert_eq!(fixture.seedbed(replay).code, 0);
-    assert_eq!(fixture.seedbed(replay.into_iter().chain(["--strict"])).code, 1);
+    assert_eq!([violating.get("verdict"), violating.get("violated")], ["violated", "linearizable"]);
+    assert_eq!(fixture.seedbed(["replay", "a.toml", "--seed", violating.get("seed")]).code, 1);
 
     run(&fixture, "grown", &["--seeds", "0..2"]);
     run(&fixture, "grown", &["--seeds", "2..4"]);
@@ -86,12 +82,29 @@ fn a_history_without_a_success_is_not_judged() {
     let fixture = Fixture::new("dead");
     fixture.write("a.toml", DEAD);
     let told = run(&fixture, "lax", &[]);
-    assert_eq!(told.code, 0, "{}", told.err);
+    assert_eq!(told.code, 1, "{}", told.err);
     assert!(told.out.contains("?  linearizable"), "{}", told.out);
     assert_eq!(verdict(&fixture, "lax", "linearizable", "named").get("not_judged"), "2");
     assert_eq!(fixture.table("lax/checks.csv")[0].get("holds"), "0");
     assert!(fixture.read("lax/report.md").contains("the history has no successful operation"));
-    assert_eq!(run(&fixture, "strict", &["--strict"]).code, 1);
+    assert_eq!(run(&fixture, "figures-alone", &["--set", "check=[]"]).code, 0);
+    assert_eq!(run(&fixture, "strict", &["--set", "check=[]", "--strict"]).code, 1);
+}
+
+#[test]
+fn eventually_needs_its_condition_at_the_end() {
+    let fixture = Fixture::new("eventually-at-end");
+    // The first leader comes after the healing at 1 s. Its messages take longer than any timeout, so it does not last.
+    let scenario = r#"
+        protocol = "raft"
+        cluster.nodes = 3
+        run = { duration = "1s", heal = "20s", seeds = 8 }
+        network.latency = { distribution = "exponential", mean = "150ms" }
+        params = { heartbeat = "140ms", timeout_min = "150ms", timeout_max = "300ms" }
+        check = [{ eventually = "one-leader" }]
+    "#;
+    assert_eq!(run(fixture.write("a.toml", scenario), "out", &[]).code, 1);
+    assert!(fixture.read("out/violations.csv").contains("is false at the end of the run"));
 }
 
 #[test]
@@ -145,7 +158,6 @@ fault = [
     { kind = "disk-stall", target = "0", at = "2.2s", lasts = "300ms" },
     { kind = "crash", target = "0", at = "2.4s", lasts = "20ms" },
 ]
-check = [{ check = "nothing-acknowledged-is-lost" }]
 
 [[command]]
 at = "2.2s"

@@ -1,6 +1,7 @@
 //! The requests of clients: drawn by Zipf's law, or from a trace.
 
-use std::sync::Arc;
+use std::collections::VecDeque;
+use std::sync::{Arc, PoisonError};
 
 use seedbed_contract::distribution::{Files, Reading};
 use seedbed_contract::ordered::OrderedMap;
@@ -13,7 +14,7 @@ use super::sizes::{SIZE_MAX, path_of};
 use super::trace::{self, REQUESTS_MAX, TraceKeys};
 
 seedbed_contract::settings! {
-    /// The requests of clients. By default, they are the same in each run, because Belady's policy must know them ahead.
+    /// The requests of clients.
     pub(super) struct Written {
         /// The number of objects.
         pub keys: u64 = 1000, in 1..=REQUESTS_MAX;
@@ -21,10 +22,10 @@ seedbed_contract::settings! {
         pub zipf: f64 = 0.9, in 0.0..=10.0;
         /// The clients stop after this many requests, unless they follow a trace.
         pub requests: u64 = 100_000, in 1..=REQUESTS_MAX;
-        /// Another number draws other requests.
-        pub sample: u64 = 0;
-        /// Whether each seed draws its own requests. Otherwise, intervals over seeds leave out the variation of the workload.
-        pub per_seed: bool = false;
+        /// With a number, all seeds have the same requests. Another number draws other ones.
+        pub sample: Option<u64> = None;
+        /// Whether each seed draws its own requests. Default: yes, unless `trace` or `sample` fixes them.
+        pub per_seed: Option<bool> = None;
         /// A file with the requests instead: a key on each line, a table, a web server's log, or a trace of ARC, Twitter or
         /// libCacheSim.
         pub trace: Option<String> = None;
@@ -42,6 +43,36 @@ seedbed_contract::settings! {
 pub struct Load {
     pub(super) written: Written,
     supplied: Supplied,
+    /// Only a policy that reads [`Request::next`] needs all requests of a seed in advance.
+    foresight: Option<Arc<Foresight>>,
+}
+
+/// The requests of the latest runs, each under a draw that identifies its seed. They follow from that seed, so this only saves time.
+#[derive(Debug, Default)]
+#[expect(clippy::disallowed_types, reason = "runs share it, and no run can tell what it holds")]
+struct Foresight(std::sync::Mutex<VecDeque<(u64, Arc<[Request]>)>>);
+
+impl Foresight {
+    fn requests(&self, run: u64, draw: impl FnOnce() -> Arc<[Request]>) -> Arc<[Request]> {
+        let kept = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, requests)) = kept().iter().find(|(known, _)| *known == run) {
+            return requests.clone();
+        }
+        let requests = draw();
+        let mut kept = kept();
+        // Each run that is under way has a core. As many more cover the runs that begin while a long one lasts.
+        #[expect(clippy::disallowed_methods, reason = "it decides only how often requests are drawn again")]
+        kept.truncate(2 * std::thread::available_parallelism().map_or(1, usize::from));
+        kept.push_front((run, requests.clone()));
+        requests
+    }
+}
+
+/// The dice of the request with this number. They depend on the seed of `dice`, and not on its step, so any request can be drawn ahead.
+fn dice_of_request<'a>(dice: &Dice<'a>, number: u64) -> Dice<'a> {
+    let mut dice = dice.clone();
+    dice.drawn = Some(super::hash(&number.to_le_bytes()));
+    dice
 }
 
 /// What was read or drawn.
@@ -91,7 +122,8 @@ impl Load {
     /// The key whose file cannot be used, and why.
     pub fn supply_shared(&mut self, files: &dyn Files) -> Result<(), (&'static str, String)> {
         let Written { keys, zipf, requests, sample, per_seed, trace, trace_keys, .. } = &self.written;
-        if *per_seed && (trace.is_some() || *sample != 0) {
+        let is_fixed = trace.is_some() || sample.is_some_and(|sample| sample != 0);
+        if *per_seed == Some(true) && is_fixed {
             return Err((
                 "per_seed",
                 "`trace` and `sample` fix the requests, so a seed cannot draw them".into(),
@@ -107,10 +139,10 @@ impl Load {
                 "`column`, `separator`, `header`, `format`, `sites` and `operations` say how to read a `trace`, and there is none"
                     .into(),
             ),
-            None if *per_seed => files.shared(&format!("{keys} {zipf} per seed"), || {
+            None if per_seed.unwrap_or(sample.is_none()) => files.shared(&format!("{keys} {zipf} per seed"), || {
                 Ok(Supplied { popularity: Some(Popularity::new(*keys, *zipf)), ..Supplied::default() })
             }),
-            None => files.shared(&format!("{keys} {zipf} {requests} {sample}"), || {
+            None => files.shared(&format!("{keys} {zipf} {requests} {sample:?}"), || {
                 Ok(Supplied { requests: linked(self.drawn()), ..Supplied::default() })
             }),
         };
@@ -123,16 +155,21 @@ impl Load {
         self.supplied.requests.get(number as usize).copied()
     }
 
-    /// The same in a run, whose dice draw the key if the load [says so](Self::is_per_seed).
-    pub fn request_of_run(&self, number: u64, dice: &mut Dice<'_>) -> Option<Request> {
+    /// The same in a run, whose seed draws the key unless the load fixes it.
+    pub fn request_of_run(&self, number: u64, dice: &Dice<'_>) -> Option<Request> {
         let Some(popularity) = &self.supplied.popularity else { return self.request(number) };
-        (number < self.written.requests).then(|| Request { key: popularity.draw(dice), next: u64::MAX })
+        let key_of = |number| popularity.draw(&mut dice_of_request(dice, number));
+        let Some(foresight) = &self.foresight else {
+            return (number < self.written.requests).then(|| Request { key: key_of(number), next: u64::MAX });
+        };
+        let run = dice_of_request(dice, 0).below(u64::MAX);
+        let requests = foresight.requests(run, || linked((0..self.written.requests).map(key_of).collect()));
+        requests.get(number as usize).copied()
     }
 
-    /// Whether each run draws its own requests, so that [`Request::next`] is unknown.
-    #[must_use]
-    pub const fn is_per_seed(&self) -> bool {
-        self.written.per_seed
+    /// Lets the requests that a seed draws have their [`Request::next`].
+    pub fn look_ahead(&mut self) {
+        self.foresight = Some(Arc::default());
     }
 
     /// The key of `[workload.command]` that gives sizes to the objects, if one does.
@@ -167,7 +204,7 @@ impl Load {
 
     fn drawn(&self) -> Vec<u64> {
         let Written { keys, zipf, requests, sample, .. } = self.written;
-        let seed = Keys::from_seed(sample);
+        let seed = Keys::from_seed(sample.unwrap_or(0));
         let popularity = Popularity::new(keys, zipf);
         (0..requests)
             .map(|number| popularity.draw(&mut Dice::new(&seed, NodeId(0), Life(0), number)))

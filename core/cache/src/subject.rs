@@ -116,10 +116,7 @@ impl Subject for Cache {
     }
 
     fn caveats() -> &'static [&'static str] {
-        &[
-            "A node that cannot reach a majority of the voters passes all requests to the origin.",
-            "Without `workload.command.per_seed`, all seeds ask for the same objects in the same order.",
-        ]
+        &["A node that cannot reach a majority of the voters passes all requests to the origin."]
     }
 
     fn facts(&self) -> Vec<(&'static str, String)> {

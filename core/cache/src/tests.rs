@@ -58,7 +58,7 @@ fn hit_ratios_on_the_oltp_trace() {
 fn each_policy_fills_its_capacity_and_none_beats_belady() {
     for (sample, capacity) in (0..).zip([1, 2, 3, 9, 10, 50, 101]) {
         let mut load = Load::default();
-        (load.written.sample, load.written.keys, load.written.requests) = (sample, 4 * capacity, 3000);
+        (load.written.sample, load.written.keys, load.written.requests) = (Some(sample), 4 * capacity, 3000);
         load.supply_shared(&|_: &str| unreachable!()).unwrap();
         let hits = |policy| hits(&load, policy, capacity);
         assert_eq!(Policy::ALL.iter().copied().map(hits).max(), Some(hits(Policy::Belady)));

@@ -99,6 +99,9 @@ pub struct Declarations<P: Subject> {
     /// The metrics that a scenario can ask for by workload or by class. The probe gets `RunEvent::PartsAsked` then.
     #[doc(hidden)]
     pub splittable: fn() -> Vec<Splittable>,
+    /// Names for the groups of [bars](crate::Bar) that only a load knows: each group as the probe calls it, with its name.
+    #[doc(hidden)]
+    pub names_of_bar_groups: fn(&P::Load) -> Vec<(String, String)>,
     /// The oldest version that simulated nodes may speak before `run.upgrade`. Hunts draw such runs. By default, there are none.
     #[doc(hidden)]
     pub oldest_simulated_version: fn(&P::Config) -> u16,
@@ -160,6 +163,7 @@ impl<P: Subject> Default for Declarations<P> {
             whole_run_metrics: &[],
             readers: |_, _| None,
             splittable: Vec::new,
+            names_of_bar_groups: |_| Vec::new(),
             oldest_simulated_version: |_| P::VERSION,
             may_excuse_history: false,
             verify_config: |_, _| Ok(()),

@@ -432,6 +432,12 @@ impl Findings {
         entry(&mut self.unfinished, metric, Usage::Metric(kind), self.declared.as_ref()).push(value);
     }
 
+    /// Leaves a metric without a value in this run, because that value would be wrong. This also covers what is recorded later, and
+    /// the parts of the metric, whose names end in `_METRIC`. Say why in [`Probe::warnings`].
+    pub fn withhold(&mut self, metric: &'static str) {
+        self.remarks.withheld.insert(metric);
+    }
+
     /// Records that a metric, declared with `Metric::series`, has this value from `at` on. The first 100,000
     /// changes of each metric are kept.
     #[track_caller]

@@ -19,6 +19,8 @@ pub struct Remarks {
     pub omissions: OrderedSet<String>,
     /// Those that concern only the reader of its results.
     pub of_results: OrderedSet<String>,
+    /// The metrics whose values would be wrong in this run: see [`Findings::withhold`](crate::Findings::withhold).
+    pub withheld: OrderedSet<&'static str>,
     /// The warning that the machine has not kept up with a real run.
     pub overload: Option<String>,
     /// Which timers have made the run slow. That is no warning, because its results are right.

@@ -57,6 +57,12 @@ pub struct Preloading {
     pub items: u64,
     /// How long all nodes need to join a system that has begun to serve, apart from round trips.
     pub settling: Duration,
+    /// What an item costs the disk of a node, on average: the number of synced writes, and their bytes.
+    pub writes: f64,
+    /// See `writes`.
+    pub bytes: f64,
+    /// The bytes that may wait for a node's disk before the protocol treats the node as overloaded.
+    pub backlog_bytes: u64,
 }
 
 /// What a [`CommandGenerator`] may read and change before the runs.

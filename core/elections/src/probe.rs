@@ -68,10 +68,6 @@ pub const TERM_PROMISES: &[Check] = &[
 /// The conditions of every election.
 pub const CONDITIONS: &[Check] = ELECTION_CONDITIONS;
 
-/// The metrics that are wrong if a pause goes unseen.
-const METRICS_OF_REACH: [&str; 6] =
-    ["unavailable_ms", "unavailable_total_ms", "failover_ms", "first_leader_ms", "outcome", "settled_ms"];
-
 /// In a smaller cluster, a look at all nodes is faster than a census.
 const CENSUS_NODES_MIN: usize = 64;
 
@@ -535,12 +531,7 @@ impl<P: Elector> ElectionProbe<P> {
             self.terms.report(&contested, findings);
         }
         if !self.sees_pauses {
-            for metric in METRICS_OF_REACH {
-                findings.numbers.remove(metric);
-                findings.words.remove(metric);
-                findings.samples.remove(metric);
-                findings.unfinished.remove(metric);
-            }
+            Leadership::OF_REACH.into_iter().for_each(|metric| findings.withhold(metric.name));
         }
     }
 }

@@ -90,6 +90,12 @@ impl Subject for Cluster {
             other => matches!(other, Reply::Refused(_)),
         };
         declarations.splittable = crate::experiment::probe::splittable;
+        declarations.names_of_bar_groups = |load: &Load| {
+            let names = load.user_names().into_iter();
+            names
+                .map(|(user, name)| (crate::experiment::probe::bar_group(user), format!("user {name}")))
+                .collect()
+        };
         // No deployed cluster has simulated transfers, and earlier versions know none.
         declarations.oldest_simulated_version =
             |config: &Config| if config.is_networked(HUB) { Self::VERSION } else { Self::EARLIEST };

@@ -25,8 +25,8 @@ impl Check {
     /// [seed](Self::hunt_seed) gives the same search.
     ///
     /// # Panics
-    /// If a check is violated, named or not: the message contains the seed and the shrunk scenario. In strict mode, if no run has
-    /// judged a named check. Also if the scenario or the seed is invalid, the machine fails a run, or `runs` is 0.
+    /// If a check is violated, named or not: the message contains the seed and the shrunk scenario. If no run has
+    /// judged a check of `[[check]]`. Also if the scenario or the seed is invalid, the machine fails a run, or `runs` is 0.
     #[track_caller]
     pub fn hunt(self, runs: u64) {
         assert!(runs > 0, "a hunt needs at least one run");
@@ -67,7 +67,7 @@ impl Check {
             }
             search.ensure_verdict()?;
             let tally = search.tally();
-            let failures = tally.strict_failures(&target);
+            let failures = tally.never_judged(&target);
             if !failures.is_empty() {
                 return Err([failures, tally.gaps(&target)].concat().join("\n"));
             }

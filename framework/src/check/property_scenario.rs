@@ -15,6 +15,10 @@ const FOLLOWER_RESTARTS: &str = r#"{ kind = "crash", target = "follower", every 
 const LEADER_RESTARTS: &str = r#"{ kind = "crash", target = "leader", every = { distribution = "exponential", mean = "2s" }, lasts = "1ms" }"#;
 /// Trees of hashes and limits on messages do nothing with a single key. Each further key makes the checks slower.
 const SEVERAL_KEYS: u32 = 4;
+/// More than the limits that small protocols put on one message.
+const MANY_KEYS: u32 = 64;
+/// One node misses all writes of the others, and they miss its writes.
+const ONE_LONG_CUT: &str = r#"[{ kind = "partition", sides = ["random(1)"], at = "0s", lasts = "3s" }]"#;
 /// Later messages overtake those of a short time. Unlike `network.reorder`, this ends when the run heals.
 const DELAYS: &str = r#"{ kind = "slow", from = "random(1)", both = false, by = "300ms", every = { distribution = "exponential", mean = "100ms" }, lasts = "30ms" }"#;
 /// This holds back single messages, so a duplicate can come long after its original.
@@ -138,6 +142,7 @@ cases = [
             .chain(self.leader_changes())
             .chain(self.writes())
             .chain(self.keys())
+            .chain(self.many_keys())
             .chain(self.restarts())
             .chain(self.few_faults())
             .collect()
@@ -185,6 +190,20 @@ cases = [
             matches!(self.base, Some(Base::Sync | Base::Crdt)) && !self.is_set("workload.command");
         let nodes = self.sizes.iter().min().filter(|_| has_own_workload)?;
         Some(Case::new("keys").set("cluster.nodes", nodes).set("workload.command.keys", SEVERAL_KEYS))
+    }
+
+    /// Dozens of keys change behind one cut, so that they do not fit into one message afterwards.
+    fn many_keys(&self) -> Option<Case> {
+        let is_borne = self.base == Some(Base::Sync) && self.bears_partitions && self.may_add_faults();
+        let nodes = self.sizes.iter().min().filter(|_| is_borne && !self.is_set("workload.command"))?;
+        let case = Case::new("many-keys")
+            .set("cluster.nodes", nodes)
+            .set("workload.every", quoted("20ms"))
+            .set("workload.command.keys", MANY_KEYS)
+            .set("hunt.faults", "[]")
+            .set("hunt.params", false)
+            .set("fault", ONE_LONG_CUT);
+        Some(case)
     }
 
     /// Very short restarts and cuts of single links, in the smallest cluster. Commands are rare, so that a follower which is cut off

@@ -28,6 +28,9 @@ pub(super) struct Diff {
     /// Folder for the tables, charts and page. Default: results/diff/TIME.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
+    /// Begin the labels for LaTeX with this text, and not with `diff`.
+    #[arg(long, value_name = "PREFIX")]
+    label_prefix: Option<String>,
 }
 
 impl Diff {
@@ -36,16 +39,17 @@ impl Diff {
         for dir in &dirs {
             folder::check_version(dir)?;
             check_whole(dir)?;
-            if self.out.as_deref().is_some_and(|out| is_same(out, dir)) {
-                bail!(
-                    "--out {} is one of the folders to compare, and would be overwritten: name another folder",
-                    dir.display()
-                );
-            }
+        }
+        if let Some(out) = self.out.as_deref().filter(|out| out.join("runs.csv").exists()) {
+            bail!(
+                "--out {} has the results of a run, and would be overwritten: name another folder",
+                out.display()
+            );
         }
         let names: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
-        let compared = seedbed_reports::compare(&dirs)
+        let mut compared = seedbed_reports::compare(&dirs)
             .with_context(|| format!("cannot compare {}", names.join(" and ")))?;
+        compared.label_prefix = self.label_prefix.clone().unwrap_or_default();
         let folder = Folder::create("diff", self.out.as_deref())?;
         let page = compared.write(folder.path())?;
         folder.note(json!({
@@ -58,8 +62,4 @@ impl Diff {
         print(&seedbed_reports::compare::line_if_identical(&compared).unwrap_or_else(whole))?;
         Ok(Verdict::Holds)
     }
-}
-
-fn is_same(one: &Path, other: &Path) -> bool {
-    matches!((one.canonicalize(), other.canonicalize()), (Ok(one), Ok(other)) if one == other)
 }

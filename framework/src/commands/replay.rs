@@ -61,7 +61,7 @@ pub(super) struct Replay {
     /// Apply the file's [quick] table, which makes runs shorter or fewer.
     #[arg(long)]
     quick: bool,
-    /// Also fail on a violation of a safety check that the scenario does not name.
+    /// Set `strict`, as `run` does. The verdict of one run does not depend on it.
     #[arg(long, requires = "seed")]
     strict: bool,
     /// Apply exactly the faults in this file, one per line in JSON, instead of those of the scenario.
@@ -231,7 +231,13 @@ impl Replay {
             print(&format!("backtrace of the panic:\n{backtrace}"))?;
         }
         if judged.lacks_verdict() {
-            bail!("Seedbed could not finish the run, so there is no verdict");
+            let failure = outcome.failure.as_ref().expect("only a failure takes the verdict from a run");
+            match failure.owed {
+                RunGuarantee::ValidRun => {
+                    bail!("the run is invalid, so there is no verdict: {}", failure.message)
+                }
+                _ => bail!("Seedbed could not finish the run, so there is no verdict"),
+            }
         }
         let is_repeated = !is_same_run || is_repeated(&experiment, point, seed, &outcome)?;
         Ok(if judged.holds() && is_repeated { Verdict::Holds } else { Verdict::Violated })

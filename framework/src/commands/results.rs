@@ -17,6 +17,7 @@ use seedbed_runner::batch::runs::{FinishedRun, Runs, Shard};
 use seedbed_runner::batch::spot_check::digest_mismatch_warning;
 use seedbed_runner::batch::verdicts::unreproduced_bug_note;
 use seedbed_runner::batch::{Results, Tally};
+use seedbed_runner::common::run_failure::RunGuarantee;
 use seedbed_runner::experiment::Experiment;
 
 use super::folder::{self, Folder, RESULTS};
@@ -178,7 +179,7 @@ impl Filling {
         experiment.adopt_dependencies(dependencies, &dir);
         let of_tables = std::mem::take(&mut self.runs).into_runs();
         self.add(known.into_iter().chain(of_tables).collect())?;
-        self.runs.forget_stalled(experiment);
+        self.runs.forget_stalled();
         if self.runs.missing(experiment, Shard::WHOLE).is_empty() {
             return Ok(());
         }
@@ -354,6 +355,16 @@ impl Filling {
             shown.display(),
             shown.join(if has_report { PAGE } else { "summary.csv" }).display()
         ))?;
+        if let Some(invalid) =
+            verdicts.checks.iter().find(|it| it.check == RunGuarantee::ValidRun.name() && it.not_judged > 0)
+        {
+            bail!(
+                "{} of {} runs are invalid, and have no verdict: {}",
+                invalid.not_judged,
+                tally.runs,
+                invalid.reason
+            );
+        }
         // What the runs that have ended violate is a verdict, whatever the others would have shown.
         if stalled_runs > 0 && (is_part || tally.broken_runs == 0) {
             bail!(

@@ -80,7 +80,7 @@ pub struct Run {
     /// Apply the file's [quick] table, which makes runs shorter or fewer.
     #[arg(long)]
     quick: bool,
-    /// Also fail on a violation of a safety check that the scenario does not name, and on a named check that no run could judge.
+    /// Also fail if no check is exercised, or, without `[[check]]`, if no run could judge one of the protocol's checks.
     #[arg(long)]
     strict: bool,
 }
@@ -290,7 +290,7 @@ impl Run {
         let progress = Progress::new(&name, jobs.len(), "runs", expected);
         let keep = |run: &FinishedRun| {
             // What a signal or the machine has ended is not finished.
-            if !running.is_interrupted() && !run.is_stalled(experiment) {
+            if !running.is_interrupted() && !run.is_stalled() {
                 filling.keep(experiment, run);
             }
         };

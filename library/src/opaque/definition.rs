@@ -120,6 +120,11 @@ pub trait Definition: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// See [`change_of_shared_state`](seedbed_runner::common::description::Description::change_of_shared_state).
+    fn change_of_shared_state(&self) -> Option<String> {
+        None
+    }
+
     /// See [`around_run`](seedbed_runner::common::description::Description::around_run).
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         let _ = seed;

@@ -226,6 +226,9 @@ impl description::Description<Opaque> for Registered {
     fn client_nodes(&self) -> Vec<NodeId> {
         self.definition.client_nodes()
     }
+    fn change_of_shared_state(&self) -> Option<String> {
+        self.definition.change_of_shared_state()
+    }
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         self.definition.around_run(seed, run);
     }

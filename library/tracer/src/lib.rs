@@ -44,7 +44,7 @@ use std::net::SocketAddr;
 use std::process::Command;
 use std::time::Duration;
 
-pub use disk::{HOME, Layout, OWN_FOLDERS};
+pub use disk::{HOME, Layout, NameDurability, OWN_FOLDERS};
 pub use failure::Failure;
 pub use machine::{Event, Machine, Variation};
 pub use net::{Host, Network, Outgoing, Packet};

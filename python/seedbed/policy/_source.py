@@ -2,6 +2,7 @@
 
 import copy
 import json
+import weakref
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -57,6 +58,15 @@ def begin_run(seed: int) -> Run:
     return _run
 
 
+_sources: "weakref.WeakSet[PolicySource]" = weakref.WeakSet()
+
+
+def change_of_shared_state() -> str | None:
+    """Why runs are invalid, for the engines that do not call `begin_run`."""
+    changes = [source.change_of_shared_state() for source in _sources]
+    return min(filter(None, changes), default=None)
+
+
 class PolicySource(ImportedCode):
     """A class that has been imported."""
 
@@ -74,6 +84,7 @@ class PolicySource(ImportedCode):
         self.description.warn_of_misspelt_names()
         self.description.warn_of_stale_keys()
         self.declared = self.description.to_json()
+        _sources.add(self)
 
     def _describe(self, module: Mapping[str, object], file: str) -> None:
         cls = find_class(module, self._class_name, file, self._kind.base)

@@ -11,7 +11,7 @@ use seedbed_core_documents::policy::{PeerPolicy, ReconcilePolicy};
 use seedbed_core_elections::policy::TimeoutPolicy;
 use seedbed_core_files::policy::{ChunkerPolicy, PlacementPolicy};
 use seedbed_core_tasks::policy::{BatchPolicy, NodePolicy, QueuePolicy, TrustPolicy, WorkflowPolicy};
-use seedbed_runner::registry::guests::warn;
+use seedbed_runner::common::run_context::invalidate;
 use serde::Deserialize;
 
 use super::object::PythonPolicy;
@@ -143,7 +143,7 @@ pub(crate) fn around_run(seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
             py.import("seedbed.policy._source").and_then(|it| it.call_method1("begin_run", (seed(),)));
         run();
         if let Err(error) = began.and_then(|run| run.call_method0("end")) {
-            warn(format!("runs may not be independent of each other: {error}"));
+            invalidate(crate::class::not_isolated(&error));
         }
     });
 }

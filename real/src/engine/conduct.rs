@@ -220,9 +220,9 @@ impl<'a, P: Subject> RealRun<'a, P> {
             // threads for.
             cores: plan.setup.cpus.iter().map(|cpu| cpu.cores.min(CORES_MAX) as usize).collect(),
             packs_blobs: P::PACKS_BLOBS
-                && super::blobs::can_pack(&plan.generators, &plan.setup.disk)
+                && super::blobs::can_pack(&plan.generators, &plan.real_disk())
                 && plan.leave_down.is_none(),
-            disk: disk(&plan.setup.disk),
+            disk: disk(&plan.real_disk()),
         };
         let skew = |node| {
             let clock = plan.setup.clocks.clock(&keys, NodeId(node)).unwrap_or_default();

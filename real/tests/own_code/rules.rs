@@ -146,14 +146,15 @@ fn a_condition_that_must_stay_true_is_looked_at_to_the_end() {
 #[test]
 fn eventually_is_looked_at_once_everything_is_healed() {
     let check = |within: &str| format!("[[check]]\neventually = \"lit\"\nwithin = \"{within}\"\n");
-    let slow = "params.every = \"1900ms\"\n"; // lit from 1.9 to 3.8, and again from 5.7
-    assert_eq!(broken("at once", &check("1ns")), None);
-    assert_eq!(broken("in time", &format!("{slow}{}", check("200ms"))), None);
-    assert_eq!(broken("too late", &format!("{slow}{}", check("199ms"))), Some(5.699));
-    // What lasts for ever ends with healing: the lamp of a crashed node is lit a second after it starts again.
-    let crash = "[[fault]]\nkind = \"crash\"\nat = \"1500ms\"\ntarget = \"0\"\n";
-    assert_eq!(broken("back in time", &format!("{crash}{}", check("1s"))), None);
-    assert_eq!(broken("back too late", &format!("{crash}{}", check("999ms"))), Some(6.499));
+    let lit_from = |time: &str| format!("params.every = \"{time}\"\n");
+    assert_eq!(broken("at once", &(lit_from("5s") + &check("1ns"))), None);
+    assert_eq!(broken("in time", &(lit_from("5700ms") + &check("200ms"))), None);
+    assert_eq!(broken("too late", &(lit_from("5700ms") + &check("199ms"))), Some(5.699));
+    assert_eq!(broken("dark at the end", &(lit_from("4s") + &check("1ns"))), Some(8.5));
+    // What lasts for ever ends with healing: the lamp of a crashed node is lit two seconds after it starts again.
+    let crash = lit_from("2s") + "[[fault]]\nkind = \"crash\"\nat = \"1500ms\"\ntarget = \"0\"\n";
+    assert_eq!(broken("back in time", &format!("{crash}{}", check("2s"))), None);
+    assert_eq!(broken("back too late", &format!("{crash}{}", check("1999ms"))), Some(7.499));
 }
 
 #[test]

@@ -195,8 +195,10 @@ impl Probe<Voting> for Diary {
     }
 }
 
+/// Unless the scenario says otherwise, syncs take no time, so the times of the diary are those of the network.
 pub(crate) fn setting(scenario: &str) -> Result<Setting, String> {
-    Setting::try_new(Registry::default().with::<Voting>("it"), scenario)
+    let disk = if scenario.contains("disk.sync") { "" } else { "disk.sync = '0s'\n" };
+    Setting::try_new(Registry::default().with::<Voting>("it"), &format!("{disk}{scenario}"))
 }
 
 pub(crate) fn run(scenario: &str) -> RunOutcome {

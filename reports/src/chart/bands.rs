@@ -207,7 +207,7 @@ impl<'e> Layout<'e> {
         }
         if has_series(plot) {
             let entry = |group: &Group<'_>| (Swatch::Series(group.series), group.name.clone());
-            legend.extend(self.groups.iter().map(entry));
+            legend.extend(self.groups.iter().filter(|group| plot.has_values(group)).map(entry));
         }
         for (nth, reference) in plot.references.iter().enumerate() {
             for cell in &self.cells {

@@ -14,7 +14,7 @@ const GAP: f64 = 4.0;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Censoring {
     None,
-    /// There are some, or many commands have failed. The statistic exists.
+    /// There are some, or much work is unfinished. The statistic exists.
     Partial,
     /// They leave the statistic open, so the chart shows its lower bound.
     LowerBound,
@@ -31,7 +31,7 @@ impl Censoring {
         let mut measures = plot.along.iter().chain([measure]);
         if !pool.unfinished().is_empty() && plot.measure.center(pool).is_none() {
             Censoring::LowerBound
-        } else if measures.any(|measure| measure.censored(plot.data, &plot.terms, runs).is_marked()) {
+        } else if measures.any(|measure| is_marked(plot, measure, runs)) {
             Censoring::Partial
         } else {
             Censoring::None
@@ -40,8 +40,7 @@ impl Censoring {
 
     /// The room that marks need above a frame, because a point may lie on its upper edge.
     pub(super) fn room_above<'e>(plot: &Plot<'_, 'e>) -> f64 {
-        let is_censored =
-            |measure: &Measure<'e>| measure.censored(plot.data, &plot.terms, &plot.selected).is_marked();
+        let is_censored = |measure: &Measure<'e>| is_marked(plot, measure, &plot.selected);
         let has_marks = !plot.has_rows && plot.along.iter().chain(plot.measures()).any(is_censored);
         if has_marks { plot.sheet.tick().size } else { 0.0 }
     }
@@ -62,4 +61,9 @@ impl Censoring {
             frame.scene.text((x - GAP, y - GAP), &self.marked(String::new()), Align::Right, look);
         }
     }
+}
+
+fn is_marked<'e>(plot: &Plot<'_, 'e>, measure: &Measure<'e>, runs: &[&'e Run]) -> bool {
+    measure.censored(plot.data, &plot.terms, runs).is_marked()
+        || crate::unfinished::note(&measure.metrics(), plot.data, runs).is_some()
 }

@@ -157,7 +157,8 @@ fn finish(
 ) -> Picture {
     let mut legend = Vec::new();
     if plot.has_legend() {
-        legend.extend(series.iter().map(|(group, _)| (swatch(group.series), group.name.clone())));
+        let drawn = series.iter().filter(|(_, pool)| !pool.is_empty());
+        legend.extend(drawn.map(|(group, _)| (swatch(group.series), group.name.clone())));
     }
     for (nth, reference) in plot.references.iter().enumerate() {
         let is_curve = plot.chart.kind == crate::ChartKind::Cdf

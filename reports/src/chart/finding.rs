@@ -2,15 +2,20 @@
 
 use super::censoring::Censoring;
 use super::sheet::Sheet;
-use super::{Plot, TIME};
+use super::{Bounds, Plot, TIME, named, title_of};
 use crate::censored::{self, MARK};
 use crate::data::Data;
 use crate::figures::{ESTIMATES, estimate, never_seen};
 use crate::formula::Extent;
+use crate::grid::{Cell, Grid, SHORT_ROWS_MAX};
+use crate::opening::Paragraph;
+use crate::ranking::places_listed;
 use crate::rows::{Chart, ChartKind, Run, Statistic};
 use crate::scale::is_named_in;
 use crate::stats::{Evidence, Interval, Standing};
 
+/// The maximum number of figures in a row of an answer's table.
+const TABLE_COLUMNS_MAX: usize = 6;
 /// With more series than this, one sentence speaks of all of them.
 const SERIES_SPOKEN_MAX: usize = 4;
 /// The maximum number of lower bounds that a sentence names.
@@ -21,7 +26,7 @@ const PERMUTED_PLACES_MAX: usize = 12;
 /// A chart in words.
 pub(crate) struct Finding {
     pub(crate) question: String,
-    pub(crate) sentences: Vec<String>,
+    pub(crate) paragraphs: Vec<Paragraph>,
     /// What qualifies them.
     pub(crate) notes: Vec<String>,
 }
@@ -31,7 +36,7 @@ impl Finding {
     pub(crate) fn and(mut self, mut other: Self) -> Self {
         other.notes.retain(|note| !self.notes.contains(note));
         self.notes.extend(other.notes);
-        self.sentences.extend(other.sentences);
+        self.paragraphs.extend(other.paragraphs);
         self
     }
 }
@@ -70,15 +75,21 @@ pub(crate) fn finding<'e>(chart: &Chart, data: &Data<'e>) -> Option<Finding> {
     let mut notes = vec![ESTIMATES.to_owned()];
     notes.extend(cells.iter().find_map(|runs| never_seen(&plot.measure.pool(plot.data, &plot.terms, runs))));
     let series = data.by_key(&chart.group, &plot.selected);
-    let sentences: Vec<String> = match keys.len() > 1 && (2..=SERIES_SPOKEN_MAX).contains(&series.len()) {
-        true => {
-            let others: Vec<&str> = keys.iter().copied().filter(|key| *key != chart.group).collect();
-            let of = |(level, runs): &(&str, Vec<&'e Run>)| {
-                sentence(&plot, &format!("{subject}, with {} = {level}", chart.group), &others, runs)
-            };
-            series.iter().filter_map(of).collect()
+    let sentences = || -> Vec<String> {
+        match keys.len() > 1 && (2..=SERIES_SPOKEN_MAX).contains(&series.len()) {
+            true => {
+                let others: Vec<&str> = keys.iter().copied().filter(|key| *key != chart.group).collect();
+                let of = |(level, runs): &(&str, Vec<&'e Run>)| {
+                    sentence(&plot, &format!("{subject}, with {} = {level}", chart.group), &others, runs)
+                };
+                series.iter().filter_map(of).collect()
+            }
+            false => Vec::from_iter(sentence(&plot, &subject, &keys, &plot.selected)),
         }
-        false => Vec::from_iter(sentence(&plot, &subject, &keys, &plot.selected)),
+    };
+    let paragraphs = match table(&plot, &subject, &keys) {
+        Some(table) => vec![Paragraph { text: format!("{}:", table.title), table: Some(table) }],
+        None => sentences().into_iter().map(Paragraph::from).collect(),
     };
     if !chart.filter.is_empty() {
         notes.push(format!(
@@ -91,41 +102,69 @@ pub(crate) fn finding<'e>(chart: &Chart, data: &Data<'e>) -> Option<Finding> {
     }
     let metrics = plot.measure.censored_by_metric(data, &plot.terms, &plot.selected);
     notes.extend(censored::note(metrics).map(|note| format!("{MARK} {note}")));
+    notes.extend(plot.note_on_unfinished_work());
     let question = match keys.is_empty() {
         true => format!("What do the runs give for {subject}?"),
         false => format!("What is the effect of {} on {subject}?", keys.join(" and ")),
     };
     if let Some(why) = crate::fairness::unlike(data.experiment, &chart.y, &plot.selected) {
-        let sentences = vec![format!("The points cannot be ranked, because {why}.")];
-        return Some(Finding { question, sentences, notes });
+        let paragraphs = vec![format!("The points cannot be ranked, because {why}.").into()];
+        return Some(Finding { question, paragraphs, notes });
     }
     // Its comparison gives the answer. The finished values alone may well point the other way.
     if data.compared.iter().any(|metric| metric.name == chart.y && !metric.has_sound_means) {
-        return Some(Finding { question, sentences: Vec::new(), notes });
+        return Some(Finding { question, paragraphs: Vec::new(), notes });
     }
-    (!sentences.is_empty()).then_some(Finding { question, sentences, notes })
+    (!paragraphs.is_empty()).then_some(Finding { question, paragraphs, notes })
+}
+
+impl<'e> Place<'e> {
+    /// `None` if the runs have no value.
+    fn new(plot: &Plot<'_, 'e>, bounds: &Bounds, keys: &[&str], runs: &[&'e Run]) -> Option<Self> {
+        let pool = plot.measure.pool(plot.data, &plot.terms, runs);
+        let center = plot.measure.center_or_bound(&pool)?;
+        let interval = plot.measure.interval(&pool, bounds);
+        let censoring = Censoring::of(plot, &plot.measure, runs, &pool);
+        let is_mean = plot.measure.statistic == Statistic::Mean;
+        let shown = if is_mean { pool.mean_interval() } else { interval };
+        let text = censoring.marked(estimate(center, shown, is_mean, plot.measure.unit.name()));
+        let (name, is_bound) = (plot.data.labels(keys, runs[0]), censoring == Censoring::LowerBound);
+        Some(Self { runs: runs.to_vec(), name, center, interval, text, is_bound })
+    }
+}
+
+/// The value at each place of several axes. `None` with one axis, without values, or if the table would not be small.
+fn table(plot: &Plot<'_, '_>, subject: &str, keys: &[&str]) -> Option<Grid> {
+    let Plot { data, selected, .. } = plot;
+    let across =
+        *keys.iter().min_by_key(|key| (data.by_key(key, selected).len(), **key != plot.chart.group))?;
+    let down: Vec<&str> = keys.iter().copied().filter(|key| *key != across).collect();
+    let (columns, rows) = (data.by_key(across, selected), data.by_keys(&down, selected));
+    if down.is_empty() || columns.len() > TABLE_COLUMNS_MAX || rows.len() > SHORT_ROWS_MAX {
+        return None;
+    }
+    let (bounds, mut has_values) = (plot.bounds(), false);
+    let mut grid = Grid { title: title_of(subject, keys), keys: down.len(), ..Grid::default() };
+    grid.header.extend(down.iter().map(|key| (*key).to_owned()));
+    grid.header.extend(columns.iter().map(|(level, _)| named(across, level)));
+    for runs in &rows {
+        let mut row: Vec<Cell> = down.iter().map(|key| data.key(runs[0], key).to_owned().into()).collect();
+        let by_level = data.by_key(across, runs);
+        for (level, _) in &columns {
+            let runs = by_level.iter().find(|(own, _)| own == level);
+            let place = runs.and_then(|(_, runs)| Place::new(plot, &bounds, keys, runs));
+            has_values |= place.is_some();
+            row.push(place.map_or_else(|| "–".into(), |place| place.text).into());
+        }
+        grid.rows.push(row);
+    }
+    has_values.then_some(grid)
 }
 
 /// Where the values of some runs are lowest and highest.
 fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e Run]) -> Option<String> {
     let (bounds, cells) = (plot.bounds(), plot.data.by_keys(keys, runs));
-    let place = |runs: &Vec<&'e Run>| {
-        let pool = plot.measure.pool(plot.data, &plot.terms, runs);
-        let center = plot.measure.center_or_bound(&pool)?;
-        let interval = plot.measure.interval(&pool, &bounds);
-        let censoring = Censoring::of(plot, &plot.measure, runs, &pool);
-        let is_mean = plot.measure.statistic == Statistic::Mean;
-        let shown = if is_mean { pool.mean_interval() } else { interval };
-        let text = censoring.marked(estimate(center, shown, is_mean, plot.measure.unit.name()));
-        Some(Place {
-            runs: runs.clone(),
-            name: plot.data.labels(keys, runs[0]),
-            center,
-            interval,
-            text,
-            is_bound: censoring == Censoring::LowerBound,
-        })
-    };
+    let place = |runs: &Vec<&'e Run>| Place::new(plot, &bounds, keys, runs);
     // A lower bound has no rank among the others, so it gets a sentence of its own.
     let (open, places): (Vec<Place<'e>>, Vec<Place<'e>>) =
         cells.iter().filter_map(place).partition(|place| place.is_bound);
@@ -135,22 +174,22 @@ fn sentence<'e>(plot: &Plot<'_, 'e>, subject: &str, keys: &[&str], runs: &[&'e R
         return lower_bounds(&open).map(|bounds| format!("{subject}: {bounds}."));
     };
     let highest = places.iter().rev().max_by(|a, b| a.center.total_cmp(&b.center))?;
-    let at = |place: &Place<'_>| match places.iter().filter(|other| other.center == place.center).count() - 1
-    {
-        0 => format!("{} at {}", place.text, place.name),
-        1 => format!("{} at {} and one other place", place.text, place.name),
-        ties => format!("{} at {} and {ties} other places", place.text, place.name),
+    let at = |place: &Place<'_>| {
+        let ties = places.iter().filter(|other| other.center == place.center).map(|other| other.name.clone());
+        format!("{} at {}", place.text, places_listed(&ties.collect::<Vec<_>>()))
     };
+    // A difference that the printed figures do not show is none to speak of.
+    let is_flat = lowest.center == highest.center || lowest.text == highest.text;
     let mut text = match places.len() {
         1 if keys.is_empty() => format!("{subject}: {}.", lowest.text),
         1 => format!("{subject}: {}.", at(lowest)),
-        _ if lowest.center == highest.center && open.is_empty() => {
+        _ if is_flat && open.is_empty() => {
             format!("{subject}: {}, whatever {}.", lowest.text, keys.join(" and "))
         }
         _ if lowest.center == highest.center => format!("{subject}: {}.", at(lowest)),
         _ => format!("{subject}: from {} to {}.", at(lowest), at(highest)),
     };
-    if lowest.center < highest.center {
+    if !is_flat {
         text += &doubt(plot, lowest, highest, &places);
     }
     if let Some(bounds) = lower_bounds(&open) {

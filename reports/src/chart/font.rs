@@ -1,4 +1,4 @@
-//! The embedded font, DejaVu Sans: how wide a text is.
+//! The embedded font, DejaVu Sans: how wide a text is, and whether it can be drawn.
 
 use std::sync::LazyLock;
 use ttf_parser::{Face, GlyphId};
@@ -18,6 +18,15 @@ pub(super) fn face(is_bold: bool) -> Option<&'static Face<'static>> {
 pub(super) fn text_width(text: &str, size: f64, is_bold: bool) -> f64 {
     let Some(face) = face(is_bold) else { return text.chars().count() as f64 * size * 0.6 };
     f64::from(measure(face, text)) * size / f64::from(face.units_per_em())
+}
+
+/// Whether PNG and PDF show a text rightly. They have only this font, and put one letter after the other from the left.
+pub(crate) fn can_draw(text: &str) -> bool {
+    let runs_from_right =
+        |letter| matches!(letter, '\u{590}'..='\u{8ff}' | '\u{fb1d}'..='\u{fdff}' | '\u{fe70}'..='\u{fefc}');
+    let is_drawn =
+        |letter| !runs_from_right(letter) && face(false).is_some_and(|it| it.glyph_index(letter).is_some());
+    text.chars().all(|letter| letter.is_ascii() || is_drawn(letter))
 }
 
 /// A glyph of a text: its letter, and how much nearer or further than usual it stands to the one before.
@@ -41,7 +50,13 @@ pub(super) fn glyphs(face: &Face<'_>, text: &str) -> Vec<Glyph> {
 
 /// The width of a text in units of the font.
 fn measure(face: &Face<'_>, text: &str) -> i32 {
-    let advance = |glyph: &Glyph| i32::from(face.glyph_hor_advance(glyph.id).unwrap_or(0));
+    let em = i32::from(face.units_per_em());
+    let advance = |glyph: &Glyph| match glyph.id {
+        // A browser takes the letter from another font. Those of East Asia fill a square, and emoji are wider still.
+        GlyphId(0) if glyph.letter.len_utf16() > 1 => em * 5 / 4,
+        GlyphId(0) => em,
+        id => i32::from(face.glyph_hor_advance(id).unwrap_or(0)),
+    };
     glyphs(face, text).iter().map(|glyph| glyph.kerning + advance(glyph)).sum()
 }
 

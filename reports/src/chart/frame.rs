@@ -5,6 +5,7 @@ use super::axis::Axis;
 use super::clip::Keep;
 use super::font::text_width;
 use super::gantt::mark;
+use super::label::{Label, lines_of, list_cut_texts, paragraph, shorten, whole_lines, wrap, wrap_bold};
 use super::palette::{BLACK, GREY, GRID, dashes, hollow_marker, ink, marker, shape};
 use super::scene::{Align, Ink, Point, Scene, Type};
 use super::sheet::Sheet;
@@ -77,7 +78,7 @@ pub(super) struct Frame {
     span: Range<f64>,
     /// The number of marks that are furniture. All later ones are data.
     furniture: usize,
-    y_label: Vec<String>,
+    y_label: Vec<Label>,
 }
 
 /// Where a frame stands on its sheet.
@@ -121,7 +122,7 @@ pub(super) struct Picture {
     /// The lower edge of what stands at the ticks of x.
     pub(super) below: f64,
     pub(super) x_label: String,
-    pub(super) y_label: Vec<String>,
+    pub(super) y_label: Vec<Label>,
     /// Whether names of categories stand along x, which need a wide frame.
     pub(super) has_bands: bool,
     /// Whether categories are rows. The label of y then stands above their names.
@@ -149,14 +150,14 @@ impl Frame {
         let Slot { sheet, top, panel } = slot;
         let size = sheet.tick().size;
         let names_max = if y.is_banded() { sheet.width * ROW_NAMES_SHARE } else { LABEL_WIDTH_MAX };
-        let names: Vec<Vec<String>> =
+        let names: Vec<Vec<Label>> =
             y.ticks.iter().map(|(_, text)| lines_of(text, size, names_max, BAND_LINES_MAX)).collect();
-        let widest = names.iter().flatten().map(|line| text_width(line, size, false)).fold(0.0, f64::max);
+        let widest = names.iter().flatten().map(|line| line.width(size)).fold(0.0, f64::max);
         let height_max = panel.map_or(f64::MAX, |panel| panel.height_max);
         let (height, y_label, beside) = if y.is_banded() {
             let (rows, lines) = (names.len().max(1) as f64, names.iter().map(Vec::len).max().unwrap_or(1));
-            let least = rows * lines as f64 * (size + 1.0);
-            ((rows * room.row).min(height_max).max(least), vec![y.label.clone()], 0.0)
+            let least = rows * lines as f64 * LINE;
+            ((rows * room.row).min(height_max).max(least), vec![y.label.as_str().into()], 0.0)
         } else {
             let label = wrap(&y.label, sheet.label().size, sheet.plot_height() + 10.0, 3);
             let beside = 22.0 + label.len().saturating_sub(1) as f64 * LINE;
@@ -266,7 +267,7 @@ impl Frame {
     }
 
     /// Writes the lines of each tick of y, as far as they have room.
-    fn y_ticks(&mut self, names: &[Vec<String>]) {
+    fn y_ticks(&mut self, names: &[Vec<Label>]) {
         let look = self.scene.sheet.tick();
         let mut last = f64::MAX;
         for ((value, _), lines) in self.y.ticks.clone().into_iter().zip(names) {
@@ -277,8 +278,8 @@ impl Frame {
             }
             last = y;
             for (line, text) in lines.iter().enumerate() {
-                let down = (line as f64 - (lines.len() - 1) as f64 / 2.0) * (look.size + 1.0);
-                self.scene.text((self.left - 8.0, y + 4.0 + down), text, Align::Right, look);
+                let down = (line as f64 - (lines.len() - 1) as f64 / 2.0) * LINE;
+                self.scene.label((self.left - 8.0, y + 4.0 + down), text, Align::Right, look);
             }
         }
     }
@@ -339,7 +340,7 @@ impl Frame {
             self.scene.line(&[(x, self.bottom), (x, self.bottom + 4.0)], 1.0, BLACK, &[]);
             for (line, text) in label.iter().enumerate() {
                 let y = self.bottom + 17.0 + line as f64 * LINE;
-                self.scene.text((x, y), text, Align::Middle, look);
+                self.scene.label((x, y), text, Align::Middle, look);
             }
         }
         let most = lines.iter().step_by(every).map(Vec::len).max().unwrap_or(1).max(1);
@@ -354,15 +355,15 @@ impl Frame {
             let x = self.point(at as f64, self.y.from()).0;
             self.scene.line(&[(x, self.bottom), (x, self.bottom + 4.0)], 1.0, BLACK, &[]);
             let name = shorten(name, look.size, UPRIGHT_MAX);
-            longest = longest.max(text_width(&name, look.size, false));
-            self.scene.text((x + look.size * 0.36, self.bottom + 7.0), &name, Align::Right, look);
+            longest = longest.max(name.width(look.size));
+            self.scene.label((x + look.size * 0.36, self.bottom + 7.0), &name, Align::Right, look);
         }
         self.bottom + 7.0 + longest
     }
 }
 
 /// The distance of two lines of labels.
-pub(super) const LINE: f64 = 13.0;
+pub(super) const LINE: f64 = 14.0;
 
 /// Whether the names of categories can stand below bands of this width.
 pub(super) fn fit_in_bands(names: &[&str], sheet: Sheet, band: f64) -> bool {
@@ -384,15 +385,6 @@ fn with_room(labels: &[(Range<f64>, String)]) -> Vec<&(Range<f64>, String)> {
     written
 }
 
-/// A text as it is if it fits, so that the thin spaces of a number stay. Otherwise its lines.
-fn lines_of(text: &str, size: f64, width: f64, lines_max: usize) -> Vec<String> {
-    if text_width(text, size, false) <= width {
-        vec![text.into()]
-    } else {
-        wrap(text, size, width, lines_max)
-    }
-}
-
 /// Draws a title and gives the upper edge of what follows; in a paper, the text around the figure has it.
 pub(super) fn heading(scene: &mut Scene, title: &str) -> f64 {
     let sheet = scene.sheet;
@@ -402,8 +394,8 @@ pub(super) fn heading(scene: &mut Scene, title: &str) -> f64 {
     }
     let mut y = sheet.margin();
     for line in wrap_bold(title, sheet.title().size, sheet.width - 2.0 * sheet.margin(), 2) {
-        y += 17.0;
-        scene.text((sheet.margin(), y - 3.0), &line, Align::Left, sheet.title());
+        y += 18.0;
+        scene.text((sheet.margin(), y - 4.0), &line.shown, Align::Left, sheet.title());
     }
     (scene.picture.0.start, scene.picture.1.start) = (scene.marks.len(), y);
     y + 14.0
@@ -425,21 +417,21 @@ pub(super) fn draw_legend(
     let (start, mut y) = (if sheet.is_narrow() { sheet.margin() } else { left }, top + 14.0);
     let mut x = start;
     if !title.is_empty() {
-        let title = format!("{}:", shorten(title, look.size, 200.0));
-        scene.text((x, y), &title, Align::Left, Type { ink: GREY, ..look });
-        x += text_width(&title, look.size, false) + 12.0;
+        let title = shorten(&format!("{title}:"), look.size, 200.0);
+        scene.label((x, y), &title, Align::Left, Type { ink: GREY, ..look });
+        x += title.width(look.size) + 12.0;
     }
     // Rows begin where the first one does, unless that would cost a narrow sheet too much.
     let start = if sheet.is_narrow() { start } else { x };
     let apart = if sheet.is_paper() { 10.0 } else { 20.0 };
     for (swatch, text) in entries {
         let text = shorten(text, look.size, sheet.width - sheet.margin() - start - 34.0);
-        let width = 34.0 + text_width(&text, look.size, false);
+        let width = 34.0 + text.width(look.size);
         if x + width > sheet.width - sheet.margin() && x > start {
             (x, y) = (start, y + row);
         }
         draw_swatch(scene, *swatch, x, y - 4.0);
-        scene.text((x + 34.0, y), &text, Align::Left, look);
+        scene.label((x + 34.0, y), &text, Align::Left, look);
         x += width + apart;
     }
     y + 6.0
@@ -477,7 +469,7 @@ pub(super) struct Notes<'c> {
 
 /// Draws notes from `top` on, and ends the sheet below them; in a paper, the text around the figure has them.
 pub(super) fn draw_notes(scene: &mut Scene, notes: &Notes<'_>, top: f64) {
-    let sheet = scene.sheet;
+    let (sheet, top) = (scene.sheet, list_cut_texts(scene, top));
     (scene.words.caption, scene.words.notes) = (notes.caption.into(), notes.small.join(" "));
     if sheet.is_paper() {
         scene.height = (top - 3.0).ceil();
@@ -486,79 +478,14 @@ pub(super) fn draw_notes(scene: &mut Scene, notes: &Notes<'_>, top: f64) {
     (scene.picture.0.end, scene.picture.1.end) = (scene.marks.len(), top);
     let mut y = top + 4.0;
     let room = sheet.width - 2.0 * sheet.margin();
-    for line in wrap(notes.caption, sheet.label().size, room, 8) {
+    for line in paragraph(notes.caption, sheet.label().size, room, 8) {
         y += 16.0;
         scene.text((sheet.margin(), y), &line, Align::Left, sheet.label());
     }
     y += if notes.caption.is_empty() { 0.0 } else { 5.0 };
-    for line in wrap(&scene.words.notes, sheet.note().size, room, 10) {
+    for line in paragraph(&scene.words.notes, sheet.note().size, room, 10) {
         y += 14.0;
         scene.text((sheet.margin(), y), &line, Align::Left, sheet.note());
     }
     scene.height = (y + 12.0).ceil();
-}
-
-/// Cuts a text that is too wide, and shows that it was cut.
-pub(super) fn shorten(text: &str, size: f64, width: f64) -> String {
-    if text_width(text, size, false) <= width {
-        return text.into();
-    }
-    // Nothing near this many characters fits on a sheet, and measuring is not free.
-    let mut cut: String = text.chars().take(400).collect();
-    while !cut.is_empty() && text_width(&cut, size, false) + size > width {
-        cut.pop();
-    }
-    format!("{}…", cut.trim_end())
-}
-
-/// Breaks a text at spaces into at most `lines_max` lines; the last one is cut if it must be.
-pub(super) fn wrap(text: &str, size: f64, width: f64, lines_max: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split_whitespace().take(400) {
-        let joined = lines.last().map(|line| format!("{line} {word}"));
-        match joined {
-            Some(joined) if lines.len() == lines_max || text_width(&joined, size, false) <= width => {
-                lines.pop();
-                lines.push(joined);
-            }
-            _ => lines.push(word.into()),
-        }
-    }
-    lines.into_iter().map(|line| shorten(&line, size, width)).collect()
-}
-
-/// The lines of a text if none must be cut, and there are at most `lines_max`.
-fn whole_lines(text: &str, size: f64, width: f64, lines_max: usize) -> Option<Vec<String>> {
-    let lines = wrap(text, size, width, usize::MAX);
-    let is_whole = |line: &String| text_width(line, size, false) <= width && !line.ends_with('…');
-    (lines.len() <= lines_max && lines.iter().all(is_whole)).then_some(lines)
-}
-
-/// How much wider bold DejaVu Sans is than regular, at most.
-const BOLD: f64 = 1.13;
-
-/// The same for bold text.
-pub(super) fn shorten_bold(text: &str, size: f64, width: f64) -> String {
-    shorten(text, size, width / BOLD)
-}
-
-pub(super) fn wrap_bold(text: &str, size: f64, width: f64, lines_max: usize) -> Vec<String> {
-    wrap(text, size, width / BOLD, lines_max)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn long_text_is_wrapped_then_cut() {
-        let lines = wrap("one two three four five", 11.0, 60.0, 2);
-        assert_eq!(lines.len(), 2);
-        assert!(lines[1].ends_with('…'), "{lines:?}");
-        assert!(lines.iter().all(|line| text_width(line, 11.0, false) <= 61.0), "{lines:?}");
-        assert_eq!(wrap("", 11.0, 60.0, 2), Vec::<String>::new());
-        assert_eq!(whole_lines("one two three", 11.0, 40.0, 3).map(|lines| lines.len()), Some(3));
-        assert_eq!(whole_lines("one two three", 11.0, 40.0, 2), None);
-        assert_eq!(whole_lines("unpronounceable", 11.0, 40.0, 3), None);
-    }
 }

@@ -3,8 +3,8 @@
 mod layout;
 
 use super::axis::{Axis, Zero};
-use super::font::text_width;
-use super::frame::{Frame, Notes, Slot, Swatch, draw_legend, draw_notes, heading, shorten};
+use super::frame::{Frame, Notes, Slot, Swatch, draw_legend, draw_notes, heading};
+use super::label::{Label, shorten};
 use super::palette::{GREY, WHITE, dashes, ink, marker};
 use super::scene::{Align, Point, Scene};
 use super::sheet::{COLUMN_MM, Sheet};
@@ -70,8 +70,8 @@ impl<'e> Graph<'e> {
         let top = heading(&mut scene, title);
         let (nodes, look) = (self.names.len(), sheet.tick());
         let names = self.names.iter().filter(|_| nodes <= NAMED_MAX);
-        let names: Vec<String> = names.map(|name| shorten(name, look.size, NAME_WIDTH_MAX)).collect();
-        let beside = names.iter().map(|name| text_width(name, look.size, false) / 2.0).fold(10.0, f64::max);
+        let names: Vec<Label> = names.map(|name| shorten(name, look.size, NAME_WIDTH_MAX)).collect();
+        let beside = names.iter().map(|name| name.width(look.size) / 2.0).fold(10.0, f64::max);
         let Layout { points, width, height, .. } = &self.layout;
         let room = (sheet.width - 2.0 * (sheet.margin() + beside)).max(1.0);
         let scale = (room / width).min(room.min(HEIGHT_MAX) / height);
@@ -103,7 +103,7 @@ impl<'e> Graph<'e> {
             scene.disc(at[node], radius + 0.8, WHITE);
             marker(&mut scene, usize::from(!self.layout.is_in_largest[node]), at[node], radius);
             if let Some(name) = names.get(node) {
-                scene.text((at[node].0, at[node].1 - radius - 3.0), name, Align::Middle, look);
+                scene.label((at[node].0, at[node].1 - radius - 3.0), name, Align::Middle, look);
             }
         }
         let mut legend = Vec::new();

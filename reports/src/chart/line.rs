@@ -66,7 +66,7 @@ pub(super) fn over_key(plot: &Plot<'_, '_>, slot: Slot) -> Picture {
     draw_references(&mut frame, references, &mut legend);
     let pools: Vec<&Pool> = pools.iter().flatten().collect();
     let mut notes = vec![plot.measure.note(("Points", "the band is"), &pools, &bounds, is_open(&lines))];
-    let lost = lines.iter().flatten().filter(|at| !frame.y.shows(at.center)).count();
+    let lost = lines.iter().flatten().filter(|at| !(frame.x.shows(at.x) && frame.y.shows(at.center))).count();
     notes.extend(hidden(lost, "point"));
     frame.finish(legend, Counts::of("point", pools), notes)
 }
@@ -202,16 +202,20 @@ fn averaged(trace: &[(f64, f64)], moments: &[f64]) -> Vec<f64> {
     means
 }
 
-/// The series by their names, unless there is only one in a frame.
-pub(super) fn legend(
-    plot: &Plot<'_, '_>,
-    groups: &[Group<'_>],
+/// The series that have values, by their names, unless there is only one in a frame.
+pub(super) fn legend<'e>(
+    plot: &Plot<'_, 'e>,
+    groups: &[Group<'e>],
     swatch: fn(usize) -> Swatch,
 ) -> Vec<(Swatch, String)> {
     if !plot.has_legend() {
         return Vec::new();
     }
-    groups.iter().map(|group| (swatch(group.series), group.name.clone())).collect()
+    groups
+        .iter()
+        .filter(|group| plot.has_values(group))
+        .map(|group| (swatch(group.series), group.name.clone()))
+        .collect()
 }
 
 fn draw_lines(frame: &mut Frame, groups: &[Group<'_>], lines: &[Vec<Estimate>], has_markers: bool) {

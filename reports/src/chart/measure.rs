@@ -136,16 +136,20 @@ impl<'e> Measure<'e> {
         };
         let extents =
             runs.iter().filter_map(|run| Some((run.seed, of_run(run)?.map(|base| self.unit.shown(base)))));
-        let metrics = match &self.source {
-            Source::Named(_) => Vec::new(),
-            Source::Column(column) => vec![column.name.as_str()],
-            Source::Formula(formula) => formula.names().into_iter().collect(),
-        };
         RunFigures {
-            unfinished: crate::unfinished::shares(&metrics, data, runs),
+            unfinished: crate::unfinished::shares(&self.metrics(), data, runs),
             means: self.means(data, terms, runs),
             extents: extents.collect(),
             is_one_point: is_one_point(runs),
+        }
+    }
+
+    /// The names that it is computed from.
+    pub(crate) fn metrics(&self) -> Vec<&str> {
+        match &self.source {
+            Source::Named(_) => Vec::new(),
+            Source::Column(column) => vec![column.name.as_str()],
+            Source::Formula(formula) => formula.names().into_iter().collect(),
         }
     }
 

@@ -10,6 +10,7 @@ mod font;
 mod frame;
 mod gantt;
 mod graph;
+mod label;
 mod line;
 mod measure;
 mod metrics;
@@ -33,6 +34,7 @@ mod units;
 
 pub(crate) use axis::{grouped, round_step};
 pub(crate) use finding::{Finding, finding};
+pub(crate) use font::can_draw;
 pub(crate) use graph::{Graph, degrees};
 pub(crate) use measure::Measure;
 pub(crate) use metrics::of_single_metrics;
@@ -95,6 +97,20 @@ pub(crate) struct Figure {
     pub(crate) narrow: Option<Markup>,
     /// Whether no run had anything to show.
     pub(crate) is_empty: bool,
+    /// Whether its PNG and its PDF show all letters rightly.
+    pub(crate) has_drawable_texts: bool,
+}
+
+/// What is said of the charts whose PNG or PDF shows a text wrongly. `None` if there is none.
+pub(crate) fn warning<'n>(charts: impl Iterator<Item = &'n str>) -> Option<String> {
+    let names: Vec<String> = charts.map(|name| format!("`{name}`")).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "PNG and PDF cannot draw some texts of {}: their font lacks letters, or the script runs from right to left. Use the \
+             SVG, or other labels",
+            crate::ranking::listed(&names, "and")
+        )
+    })
 }
 
 /// A chart of more marks than this is in a page only once.
@@ -122,7 +138,9 @@ fn draw_on_sheets(
     let drawing =
         Drawing { svg: scene.svg(name).into_string(), png: scene.png(name)?, pdf: paper.pdf(name)? };
     let wide = scene.inner_svg(name);
-    Ok((drawing, Figure { name: name.into(), words: scene.words, wide, narrow, is_empty: scene.is_empty }))
+    let has_drawable_texts = scene.has_drawable_texts() && paper.has_drawable_texts();
+    let Scene { words, is_empty, .. } = scene;
+    Ok((drawing, Figure { name: name.into(), words, wide, narrow, is_empty, has_drawable_texts }))
 }
 
 fn compose(index: usize, chart: &Chart, data: &Data<'_>, sheet: Sheet) -> Result<Scene> {
@@ -363,6 +381,11 @@ impl<'d, 'e> Plot<'d, 'e> {
         self.measure_of(group).pool(self.data, &self.terms, runs)
     }
 
+    /// Whether a series has anything to draw. A count over time is 0 until it changes.
+    fn has_values(&self, group: &Group<'e>) -> bool {
+        self.chart.x == TIME || group.runs.iter().any(|run| !self.pool(group, &[run]).is_empty())
+    }
+
     fn banded(&self, levels: &[&str]) -> Axis {
         Axis::bands(levels.iter().map(|level| (*level).to_owned()), self.category_label())
     }
@@ -399,6 +422,7 @@ impl<'d, 'e> Plot<'d, 'e> {
             notes.push("The bins leave out censored values.".into());
         }
         notes.extend(censored);
+        notes.extend(self.note_on_unfinished_work());
         let mut samples =
             split_metrics(&self.chart.y).into_iter().filter_map(|y| self.data.samples.get(split_unit(y).0));
         if samples.any(|runs| runs.values().any(|run| run.is_estimated)) {
@@ -407,6 +431,12 @@ impl<'d, 'e> Plot<'d, 'e> {
             );
         }
         notes.extend(how);
+        let groups = self.groups_of(&self.selected);
+        let empty: Vec<String> =
+            groups.into_iter().filter(|it| !self.has_values(it)).map(|it| it.name).collect();
+        if !empty.is_empty() {
+            notes.push(format!("There is no value for {}.", crate::ranking::listed(&empty, "or")));
+        }
         let together = self.pooled();
         // A line over a metric has a point for each point of the sweep.
         let is_apart = self.chart.kind == ChartKind::Line && self.along.is_some();
@@ -418,6 +448,14 @@ impl<'d, 'e> Plot<'d, 'e> {
             notes.push(format!("The first {SERIES_MAX} of {all} series are shown."));
         }
         self.captioned(notes)
+    }
+
+    /// What the mark at a figure of whole runs means.
+    fn note_on_unfinished_work(&self) -> Option<String> {
+        let mut measures = self.along.iter().chain(self.measures());
+        let note =
+            measures.find_map(|it| crate::unfinished::note(&it.metrics(), self.data, &self.selected))?;
+        Some(format!("{} {note}", censored::MARK))
     }
 
     fn captioned(&self, small: Vec<String>) -> Notes<'d> {

@@ -2,9 +2,8 @@
 
 use super::censoring::Censoring;
 use super::font::text_width;
-use super::frame::{
-    LINE, Notes, PanelPlace, Picture, Slot, draw_legend, draw_notes, heading, shorten, wrap, wrap_bold,
-};
+use super::frame::{LINE, Notes, PanelPlace, Picture, Slot, draw_legend, draw_notes, heading};
+use super::label::{Label, shorten, wrap, wrap_bold};
 use super::palette::GREY;
 use super::scene::{Align, Scene, Type};
 use super::sheet::Sheet;
@@ -94,13 +93,13 @@ fn grid<'e>(
     let look = Type { is_bold: true, ..sheet.tick() };
     let (mut pictures, mut top) = (Vec::new(), top - 6.0);
     for row in panels.chunks(columns) {
-        let names: Vec<Vec<String>> =
+        let names: Vec<Vec<Label>> =
             row.iter().map(|panel| heading_lines(&panel.name, look.size, width + 9.0)).collect();
         let lines = names.iter().map(Vec::len).max().unwrap_or(1);
         for (column, (panel, name)) in row.iter().zip(&names).enumerate() {
             let left = left + column as f64 * (width + GAP);
             for (line, text) in (lines - name.len()..).zip(name) {
-                scene.text((left, top + 10.0 + line as f64 * LINE), text, Align::Left, look);
+                scene.label((left, top + 10.0 + line as f64 * LINE), text, Align::Left, look);
             }
             let place = PanelPlace { left, right: left + width, height_max, is_first_in_row: column == 0 };
             pictures.push(draw(
@@ -114,14 +113,14 @@ fn grid<'e>(
 }
 
 /// The lines of a panel's name. It breaks between a key and its value, or after a comma, if that is enough.
-fn heading_lines(name: &str, size: f64, width: f64) -> Vec<String> {
+fn heading_lines(name: &str, size: f64, width: f64) -> Vec<Label> {
     let fits = |line: &&str| text_width(line, size, true) <= width;
     let breaks =
         [" = ", ", "].into_iter().filter_map(|sign| Some(name.split_at(name.find(sign)? + sign.len())));
     let mut halves = breaks.map(|(first, second)| [first.trim_end(), second]);
     match halves.find(|lines| lines.iter().all(fits)) {
         _ if fits(&name) => vec![name.into()],
-        Some(lines) => lines.map(str::to_owned).into(),
+        Some(lines) => lines.map(Label::from).into(),
         None => wrap_bold(name, size, width, HEADING_LINES_MAX),
     }
 }
@@ -138,7 +137,7 @@ impl Grid {
     fn new(sheet: Sheet, trials: &[Picture]) -> Grid {
         // The name of the key stands above the names of rows, which may be shorter.
         let keys = trials.iter().filter(|trial| trial.has_rows).flat_map(|trial| &trial.y_label);
-        let for_key = |key: &String| sheet.margin() + text_width(key, sheet.tick().size, false) + GAP;
+        let for_key = |key: &Label| sheet.margin() + key.width(sheet.tick().size) + GAP;
         let for_keys = keys.map(|key| for_key(key).min(sheet.width * KEY_SHARE));
         let left = trials.iter().map(|trial| trial.left).chain(for_keys).fold(0.0, f64::max);
         let (count, first) = (trials.len(), &trials[0]);
@@ -193,8 +192,8 @@ pub(super) fn finish(
         if first.has_rows {
             let room =
                 if pictures.len() > 1 { left - 8.0 } else { sheet.width - sheet.margin() } - sheet.margin();
-            let text = shorten(text, sheet.tick().size, room);
-            scene.text(
+            let text = shorten(&text.shown, sheet.tick().size, room);
+            scene.label(
                 (sheet.margin(), first.top - 6.0),
                 &text,
                 Align::Left,
@@ -202,7 +201,7 @@ pub(super) fn finish(
             );
         } else {
             let at = (sheet.margin() + look.size - 2.0 + line as f64 * LINE, (first.top + last.bottom) / 2.0);
-            scene.text(at, text, Align::Middle, Type { is_upright: true, ..look });
+            scene.label(at, text, Align::Middle, Type { is_upright: true, ..look });
         }
     }
     let mut below = pictures.iter().map(|picture| picture.below).fold(0.0, f64::max);
@@ -210,7 +209,7 @@ pub(super) fn finish(
     below += if sheet.is_paper() { 2.0 } else { 6.0 };
     for line in wrap(&first.x_label, look.size, right - left, 3) {
         below += LINE;
-        scene.text(((left + right - 8.0) / 2.0, below), &line, Align::Middle, look);
+        scene.label(((left + right - 8.0) / 2.0, below), &line, Align::Middle, look);
     }
     let mut legend = Vec::new();
     for picture in pictures {

@@ -71,7 +71,7 @@ impl Page {
                 self.circle(*centre, *radius);
                 self.content.fill_nonzero();
             }
-            Mark::Text { at, text, align, look } => self.text(*at, text, *align, look),
+            Mark::Text { at, text, align, look, .. } => self.text(*at, text, *align, look),
         }
     }
 

@@ -47,7 +47,7 @@ fn paint(scene: &Scene, mut to: BitMapBackend<'_>) -> std::result::Result<(), St
             Mark::Disc { centre, radius, ink } => {
                 to.draw_circle(at(*centre), (radius * scale).round() as u32, &rgba(*ink), true)
             }
-            Mark::Text { at: (x, y), text, align, look } => {
+            Mark::Text { at: (x, y), text, align, look, .. } => {
                 // plotters puts the baseline half a line below the anchor.
                 let lift = SIZE_PER_EM / 2.0 * look.size;
                 let top = if look.is_upright { (x - lift, *y) } else { (*x, y - lift) };

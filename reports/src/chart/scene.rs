@@ -2,6 +2,8 @@
 //!
 //! Coordinates are CSS pixels with fractions.
 
+use super::font::can_draw;
+use super::label::Label;
 use super::palette::WHITE;
 use super::pdf::pdf;
 use super::png::png;
@@ -71,6 +73,8 @@ pub(crate) enum Mark {
     Text {
         at: Point,
         text: String,
+        /// The whole text, if this one is cut.
+        full: Option<String>,
         align: Align,
         look: Type,
     },
@@ -138,10 +142,20 @@ impl Scene {
 
     /// Text from the tables may hold anything; control characters, which XML forbids, become spaces.
     pub(crate) fn text(&mut self, at: Point, text: &str, align: Align, look: Type) {
-        let text: String = text.chars().map(|c| if is_printable(c) { c } else { ' ' }).collect();
+        self.label(at, &text.into(), align, look);
+    }
+
+    /// The same for a text that may have been cut.
+    pub(super) fn label(&mut self, at: Point, label: &Label, align: Align, look: Type) {
+        let text: String = label.shown.chars().map(|c| if is_printable(c) { c } else { ' ' }).collect();
         if !text.trim().is_empty() {
-            self.marks.push(Mark::Text { at, text, align, look });
+            self.marks.push(Mark::Text { at, text, full: label.full.clone(), align, look });
         }
+    }
+
+    /// Whether PNG and PDF can draw all of its texts.
+    pub(super) fn has_drawable_texts(&self) -> bool {
+        self.marks.iter().all(|mark| !matches!(mark, Mark::Text { text, .. } if !can_draw(text)))
     }
 
     /// The whole sheet as an SVG, which is also a file of its own; `id` sets its elements apart from those of others.

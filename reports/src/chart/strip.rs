@@ -3,7 +3,7 @@
 //! Each fault shows its kind and its target if all have room for that. Otherwise each kind has a row with its name.
 
 use super::font::text_width;
-use super::frame::shorten;
+use super::label::shorten;
 use super::palette::GREY;
 use super::scene::{Align, Scene, Type};
 use super::sheet::Sheet;
@@ -93,7 +93,7 @@ impl<'e> Strip<'e> {
         let quiet = Type { ink: GREY, ..sheet.tick() };
         for (row, name) in self.rows.iter().enumerate() {
             let at = (across.left - 8.0, field.top + 14.0 + row as f64 * ROW);
-            scene.text(at, &shorten(name, quiet.size, across.names()), Align::Right, quiet);
+            scene.label(at, &shorten(name, quiet.size, across.names()), Align::Right, quiet);
         }
         for Placed { fault, row, name } in &self.faults {
             let top = field.top + 3.0 + *row as f64 * ROW;

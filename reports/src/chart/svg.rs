@@ -54,7 +54,12 @@ fn draw(svg: &mut Markup, mark: &Mark) {
             fill(svg, *ink);
             put!(svg, "/>\n");
         }
-        Mark::Text { at, text, align, look } => write(svg, *at, text, *align, look),
+        Mark::Text { at, text, full: None, align, look } => write(svg, *at, text, *align, look),
+        Mark::Text { at, text, full: Some(full), align, look } => {
+            put!(svg, "<g><title>{}</title>", full);
+            write(svg, *at, text, *align, look);
+            put!(svg, "</g>\n");
+        }
     }
 }
 

@@ -3,7 +3,8 @@
 use super::Plot;
 use super::axis::{Axis, Zero};
 use super::font::text_width;
-use super::frame::{Swatch, draw_legend, draw_notes, heading, shorten, shorten_bold};
+use super::frame::{Swatch, draw_legend, draw_notes, heading};
+use super::label::{shorten, shorten_bold};
 use super::palette::{BLACK, CALM, FAULT, GREY, GRID, WHITE, ink};
 use super::scene::{Align, Ink, Scene, Type};
 use super::sheet::Sheet;
@@ -144,7 +145,7 @@ impl<'x> Across<'x> {
     pub(super) fn label(self, scene: &mut Scene, top: f64) -> f64 {
         let look = self.sheet.label();
         let label = shorten(&self.x.label, look.size, self.right - self.left);
-        scene.text(((self.left + self.right) / 2.0, top + 8.0), &label, Align::Middle, look);
+        scene.label(((self.left + self.right) / 2.0, top + 8.0), &label, Align::Middle, look);
         top + 14.0
     }
 }
@@ -157,15 +158,16 @@ pub(super) fn plot_heading(plot: &Plot<'_, '_>, run: &Run) -> String {
     let seed = format!("seed {}", run.seed);
     let named = keys.iter().map(|(key, value)| format!("{key} {value}"));
     let whole = named.chain([seed.clone()]).collect::<Vec<_>>().join(", ");
-    let beside = if plot.sheet.is_narrow() { 0.0 } else { NAMES_MAX - 8.0 };
-    let (size, room) = (plot.sheet.tick().size, plot.sheet.width - 2.0 * plot.sheet.margin() - beside);
-    if text_width(&whole, size, true) <= room {
+    if shorten_bold(&whole, plot.sheet.tick().size, heading_room(plot.sheet)).full.is_none() {
         return whole;
     }
     keys.cold_sort_by_key(|(key, _)| *key != plot.chart.group);
-    let values =
-        keys.into_iter().map(|(_, value)| value).chain([seed.as_str()]).collect::<Vec<_>>().join(", ");
-    shorten_bold(&values, size, room)
+    keys.into_iter().map(|(_, value)| value).chain([seed.as_str()]).collect::<Vec<_>>().join(", ")
+}
+
+fn heading_room(sheet: Sheet) -> f64 {
+    let beside = if sheet.is_narrow() { 0.0 } else { NAMES_MAX - 8.0 };
+    sheet.width - 2.0 * sheet.margin() - beside
 }
 
 /// One of `count` panels.
@@ -287,7 +289,8 @@ pub(super) fn draw_heading(
 ) -> f64 {
     let left = if plot.sheet.is_narrow() { plot.sheet.margin() } else { across.left };
     let look = Type { is_bold: true, ..plot.sheet.tick() };
-    scene.text((left, top + 10.0), &plot_heading(plot, run), Align::Left, look);
+    let heading = shorten_bold(&plot_heading(plot, run), look.size, heading_room(plot.sheet));
+    scene.label((left, top + 10.0), &heading, Align::Left, look);
     top + 18.0
 }
 
@@ -329,7 +332,7 @@ fn draw_lanes(scene: &mut Scene, panel: &Panel<'_>, field: &Field<'_>, lane: f64
     scene.strokes(lines.collect(), (lane / 4.0).min(0.8), GRID);
     for (at, name) in panel.lanes.iter().enumerate().step_by((look.size / lane).ceil().max(1.0) as usize) {
         let name = shorten(name, look.size, across.names());
-        scene.text((across.left - 8.0, middle(at) + 4.0), &name, Align::Right, look);
+        scene.label((across.left - 8.0, middle(at) + 4.0), &name, Align::Right, look);
         scene.line(&[(across.left - 4.0, middle(at)), (across.left, middle(at))], 0.8, GREY, &[]);
     }
     for span in &panel.spans {

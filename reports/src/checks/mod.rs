@@ -10,7 +10,7 @@ use crate::broken::CheckResult;
 use crate::rows::{About, Section};
 use crate::{CheckVerdict, Experiment, Verdicts};
 
-const INAPPLICABLE: &str = "checks that cannot apply";
+pub(crate) const INAPPLICABLE: &str = "checks that cannot apply";
 const SEPARATOR: &str = ", ";
 
 /// The row of `about.csv` that names the checks of features which the scenario lacks.

@@ -47,7 +47,7 @@ fn table(checks: &[&CheckVerdict], verdicts: &Verdicts) -> Markup {
             "<tr><td>{}</td><th scope=\"row\"><code>{}</code><p>{}</p>",
             sign,
             check.check,
-            check.about
+            prose(&check.about)
         );
         if check.role == CheckRole::Unnamed && !check.is_routine() {
             put!(list, "<p>A safety check that the scenario does not name.</p>");

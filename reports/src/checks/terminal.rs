@@ -3,7 +3,7 @@
 use super::{names, safety_checks_held};
 use crate::broken::{self, CheckResult, only_at};
 use crate::grid::terminal_line;
-use crate::{CheckRole, CheckVerdict, Experiment, Role, Run, Value, Verdicts, Violation};
+use crate::{CheckRole, CheckVerdict, Experiment, Role, Run, RunResult, Value, Verdicts, Violation};
 
 const VIOLATIONS_MAX: usize = 3;
 /// Up to N named checks that came out as they should have a line each.
@@ -90,9 +90,11 @@ fn own_lines(experiment: &Experiment, verdicts: &Verdicts, check: &CheckVerdict,
         };
     }
     let seen = match check.role {
-        CheckRole::Named => violations(&experiment.violations, &check.check, "violations.csv"),
-        _ if check.violated > 0 => violations(&verdicts.violations(), &check.check, "run_verdicts.csv"),
-        _ => String::new(),
+        _ if check.violated == 0 => String::new(),
+        _ if verdicts.runs.iter().any(|row| row.is_of(check, RunResult::Violated)) => {
+            violations(&verdicts.violations(), &check.check, "run_verdicts.csv")
+        }
+        _ => violations(&experiment.violations, &check.check, "violations.csv"),
     };
     line(&counts(experiment, check)) + &seen
 }

@@ -66,8 +66,19 @@ impl Comparison {
             text += &wrapped(&terminal_line(&format!("{key}: {}", values.join(" | "))), width);
         }
         text += "\n";
+        for paragraph in self.violated().chain(self.unfinished()) {
+            text += &wrapped(&terminal_line(&paragraph), width);
+        }
+        for warning in &self.cautions {
+            text += &format!("warning: {}\n", terminal_line(warning));
+        }
         for verdict in self.verdicts() {
             text += &wrapped(&terminal_line(&verdict), width);
+        }
+        for row in self.local_differences().iter().flat_map(|grid| &grid.rows) {
+            let line =
+                format!("{}: {} at {} = {}", row[0].text, row[1].text, self.keys.join(" / "), row[2].text);
+            text += &format!("  {}\n", terminal_line(&line));
         }
         text += "\n";
         text += &self.brief().limited(TERMINAL_ROWS_MAX, "diff.csv").columns(width);
@@ -77,7 +88,8 @@ impl Comparison {
         text
     }
 
-    /// Writes `diff.csv`, `charts/NAME.svg`, `.png` and `.pdf`, `tables.md` and `diff.html`; gives the page.
+    /// Writes `diff.csv`, `charts/NAME.svg`, `.png` and `.pdf`, `tables.md`, `tables.tex`, `figures.tex`, `pieces/` and `diff.html`.
+    /// Returns the path of the page.
     ///
     /// # Errors
     /// If a file cannot be written.
@@ -86,7 +98,6 @@ impl Comparison {
         std::fs::create_dir_all(&charts).map_err(Error::io(&charts))?;
         let records = self.rows.iter().flat_map(|row| self.records(row));
         write_records(dir, "diff.csv", &self.header(), records)?;
-        let write = |path: PathBuf, bytes: &[u8]| std::fs::write(&path, bytes).map_err(Error::io(&path));
         let data = Data::of(&self.joined, self.joined_samples.clone());
         let mut figures = Vec::new();
         for (at, row) in self.joined.charts.iter().enumerate() {
@@ -95,11 +106,9 @@ impl Comparison {
             figures.push(figure);
         }
         let grid = self.grid(false);
-        let markdown = self.sides.iter().map(|side| format!("{}: {}\n\n", side.letter(), side.line()));
-        let markdown: String = markdown.chain([grid.markdown()]).collect();
-        write(dir.join("tables.md"), markdown.as_bytes())?;
+        self.write_for_documents(dir, &grid, &figures)?;
         let page = dir.join("diff.html");
-        write(page.clone(), self.page(&grid, &self.grid(true), &figures).as_bytes())?;
+        std::fs::write(&page, self.page(&grid, &self.grid(true), &figures)).map_err(Error::io(&page))?;
         Ok(page)
     }
 
@@ -202,7 +211,7 @@ impl Comparison {
 }
 
 impl Side {
-    fn line(&self) -> String {
+    pub(super) fn line(&self) -> String {
         format!("{}: {}", self.path, self.size())
     }
 
@@ -218,9 +227,14 @@ impl Side {
     }
 }
 
+/// The unit in which a row is shown.
+pub(super) fn scale_of(row: &Row) -> Scale {
+    Scale::readable(&Unit::named(&row.unit), row.sides.iter().filter_map(|side| side.mean))
+}
+
 fn cells(row: &Row, is_whole: bool) -> Vec<Cell> {
     let missing = || "–".to_owned();
-    let scale = Scale::readable(&Unit::named(&row.unit), row.sides.iter().filter_map(|side| side.mean));
+    let scale = scale_of(row);
     let measured = |value, interval| measured(scale.value(value), scale.interval(interval));
     let mean =
         |side: &Center| side.mean.map_or_else(missing, |mean| signed(measured(mean, side.mean_interval)));

@@ -3,12 +3,17 @@
 mod draw;
 mod joined;
 mod page;
+mod pieces;
 mod verdict;
 
+use crate::alerts::Alerts;
 use crate::broken;
 use crate::censored::{self, Censored};
+use crate::chart;
 use crate::data::{Data, complete, is_one_point};
-use crate::rows::{About, Column, Parameter, Role, Run, Verdict};
+use crate::markup::Markup;
+use crate::preview::Preview;
+use crate::rows::{About, Chart, Column, Parameter, Role, Run, Verdict};
 use crate::samples::{self, Samples};
 use crate::stats::{Contrast, Evidence, Interval, KolmogorovSmirnov, Pool, RunFigures, Standing};
 use crate::{Error, Experiment, Result};
@@ -27,8 +32,14 @@ pub struct Comparison {
     /// One row for each metric and matched point.
     pub rows: Vec<Row>,
     sides: Vec<Side>,
-    /// What was left out, or taken together.
+    /// The number of matched points.
+    points: usize,
+    /// What was left out.
     notes: Vec<String>,
+    /// What was taken together, and the warnings of the sides. They stand before the answer.
+    cautions: Vec<String>,
+    /// The beginning of the labels for LaTeX; may be empty.
+    pub label_prefix: String,
     /// Which metrics have censored values, if any has.
     censored: Option<String>,
     /// All as one experiment, for the charts.
@@ -107,6 +118,10 @@ struct Side {
     violated: usize,
     /// What its checks came to; empty without checks.
     checks: String,
+    alerts: Alerts,
+    /// Its first violations, for the page.
+    violations: Markup,
+    is_preview: bool,
 }
 
 /// The runs of each side that are compared with each other.
@@ -125,7 +140,7 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
     }
     let experiments = dirs.iter().map(|dir| Experiment::read(dir)).collect::<Result<Vec<_>>>()?;
     let data: Vec<Data<'_>> = experiments.iter().map(Data::new).collect();
-    let mut notes = Vec::new();
+    let (mut notes, mut cautions) = (Vec::new(), Vec::new());
     for (letter, experiment) in ('A'..).zip(&experiments) {
         let runs = experiment.runs.len();
         match runs - complete(&Vec::from_iter(&experiment.runs)).len() {
@@ -133,13 +148,13 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
             all if all == runs => {
                 return Err(Error::Apart(format!("in {letter}, all runs failed before their end")));
             }
-            some => notes.push(format!(
-                "warning: in {letter}, {some} of {runs} runs failed before their end, and are left out"
+            some => cautions.push(format!(
+                "in {letter}, {some} of {runs} runs failed before their end, and are left out"
             )),
         }
     }
     let metrics = common(&experiments, &mut notes);
-    let (keys, matches) = matched(&data, &mut notes);
+    let (keys, matches) = matched(&data, &mut notes, &mut cautions);
     let mut rows = Vec::new();
     let mut is_single = false;
     let mut unfinished = Vec::new();
@@ -178,17 +193,23 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
     correct(&mut rows);
     let labels = labels(dirs);
     let (joined, joined_samples) = joined::join(&data, &keys, &matches, &metrics, &rows, &labels);
-    let sides = dirs.iter().zip(labels).zip(&experiments);
+    let is_drawable =
+        |chart: &Chart| chart::can_draw(&chart.title) && labels.iter().all(|it| chart::can_draw(it));
+    let undrawable = joined.charts.iter().filter(|chart| !is_drawable(chart));
+    cautions.extend(chart::warning(undrawable.map(|chart| chart.name.as_str())));
+    let names: Vec<&str> = metrics.iter().map(|metric| metric.name.as_str()).collect();
+    let sides = dirs.iter().zip(labels).zip(&data);
     let sides =
-        sides.map(|((dir, label), experiment)| Side::new(dir, label, experiment)).collect::<Result<_>>()?;
+        sides.map(|((dir, label), data)| Side::new(dir, label, data, &names)).collect::<Result<_>>()?;
     let mut counts = Vec::new();
     for (letter, data) in ('A'..).zip(&data) {
-        notes.extend(data.experiment.warnings().map(|warning| format!("warning: in {letter}, {warning}")));
+        cautions.extend(data.experiment.warnings().map(|warning| format!("in {letter}, {warning}")));
         for remark in samples::remarks(&data.samples) {
-            let level = if remark.is_warning() { "warning" } else { "note" };
-            notes.push(format!("{level}: in {letter}, {}", remark.value));
+            match remark.is_warning() {
+                true => cautions.push(format!("in {letter}, {}", remark.value)),
+                false => notes.push(format!("note: in {letter}, {}", remark.value)),
+            }
         }
-        notes.extend(crate::unfinished::sentences(data).map(|failed| format!("In {letter}, {failed}")));
         let runs: Vec<&Run> = data.experiment.runs.iter().collect();
         for (metric, count) in metrics.iter().map(|metric| data.censored(&metric.name, &runs)) {
             counts.push((format!("{metric} in {letter}"), count));
@@ -202,7 +223,10 @@ pub fn compare(dirs: &[&Path]) -> Result<Comparison> {
         keys,
         rows,
         sides,
+        points: matches.len(),
         notes,
+        cautions,
+        label_prefix: String::new(),
         censored: censored::note(counts),
         joined,
         joined_samples,
@@ -250,12 +274,17 @@ fn correct(rows: &mut [Row]) {
 }
 
 impl Side {
-    fn new(path: &Path, label: String, experiment: &Experiment) -> Result<Side> {
-        let checks = broken::results(&experiment.checks, &crate::Verdicts::read(path)?);
+    fn new(path: &Path, label: String, data: &Data<'_>, metrics: &[&str]) -> Result<Side> {
+        let (experiment, verdicts) = (data.experiment, crate::Verdicts::read(path)?);
+        let checks = broken::results(&experiment.checks, &verdicts);
+        let alerts = Alerts::new(data, &verdicts, metrics);
+        let all = [experiment.violations.clone(), verdicts.violations()].concat();
+        let violations = crate::page::violations(experiment, &all, "violations.csv");
+        let is_preview = Preview::of(experiment).is_some();
         let violated = experiment.runs.iter().filter(|run| run.verdict == Verdict::Violated).count();
         let (about, parameters) = (experiment.about.clone(), experiment.parameters.clone());
         let (path, runs) = (path.display().to_string(), experiment.runs.len());
-        Ok(Side { path, label, about, parameters, runs, violated, checks })
+        Ok(Side { path, label, about, parameters, runs, violated, checks, alerts, violations, is_preview })
     }
 
     fn letter(&self) -> &str {
@@ -305,7 +334,11 @@ fn is_derived(experiment: &Experiment, column: &Column) -> bool {
 }
 
 /// Matches the points with the same swept values; takes all runs of each side if there are none.
-fn matched<'e>(data: &[Data<'e>], notes: &mut Vec<String>) -> (Vec<String>, Vec<Match<'e>>) {
+fn matched<'e>(
+    data: &[Data<'e>],
+    notes: &mut Vec<String>,
+    cautions: &mut Vec<String>,
+) -> (Vec<String>, Vec<Match<'e>>) {
     let names = |data: &Data<'e>| -> Vec<String> {
         data.experiment.columns_of(&[Role::Key]).map(|key| key.name.clone()).collect()
     };
@@ -339,12 +372,13 @@ fn matched<'e>(data: &[Data<'e>], notes: &mut Vec<String>) -> (Vec<String>, Vec<
     }
     if matches.is_empty() || keys.is_empty() {
         if !varying.is_empty() {
-            notes.push("The sides have swept different values, so all runs of each side are pooled.".into());
+            cautions
+                .push("the sides have swept different values, so all runs of each side are pooled".into());
         }
         return (Vec::new(), vec![Match { keys: Vec::new(), runs: all }]);
     }
     for key in varying.iter().filter(|key| !keys.iter().any(|matched| matched == *key)) {
-        notes.push(format!("Not all sides sweep {key}, so the runs of all its values are pooled."));
+        cautions.push(format!("not all sides sweep {key}, so the runs of all its values are pooled"));
     }
     let alone = count - data.len() * matches.len();
     if alone > 0 {

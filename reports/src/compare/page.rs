@@ -3,7 +3,7 @@
 use super::{Comparison, Side};
 use crate::chart::Figure;
 use crate::grid::Grid;
-use crate::html::{Part, charts, document, folded, table};
+use crate::html::{Part, charts, document, folded, prose, table};
 use crate::markup::{Markup, put};
 use crate::rows::{About, PARAMETERS_OF, Section};
 
@@ -16,9 +16,34 @@ impl Comparison {
         if let Some(experiment) = self.title() {
             put!(head, "<p class=\"question\">{}</p>\n", experiment);
         }
+        let is_bad = self.sides.iter().any(|side| side.alerts.has_failed());
+        put!(head, "<div class=\"answer{}\" id=\"answer\">\n", if is_bad { " bad" } else { "" });
+        let mut violations = Markup::default();
+        for side in &self.sides {
+            let section = if side.violations.is_empty() { "sides" } else { "violations" };
+            put!(
+                head,
+                "{}",
+                side.alerts
+                    .failed_as_html(&format!("{} in {}", side.alerts.heading, side.letter()), Some(section))
+            );
+            if !side.violations.is_empty() {
+                put!(violations, "<h3>{}</h3>\n{}", side.label, side.violations);
+            }
+        }
+        for sentences in self.unfinished() {
+            put!(head, "<p class=\"warning\">{}</p>\n", prose(&sentences));
+        }
+        for warning in &self.cautions {
+            put!(head, "<p class=\"warning\"><strong>Warning:</strong> {}.</p>\n", prose(warning));
+        }
         for verdict in self.verdicts() {
             put!(head, "<p>{}</p>\n", verdict);
         }
+        if let Some(grid) = self.local_differences() {
+            put!(head, "{}", table(&grid));
+        }
+        put!(head, "</div>\n");
         let limited = |grid: &Grid| grid.clone().limited(ROWS_MAX, "diff.csv");
         let mut results = table(&limited(grid));
         for note in &self.notes {
@@ -28,6 +53,7 @@ impl Comparison {
         let parts = [
             Part { id: "sides", name: "What is compared", body: self.differences() },
             Part { id: "results", name: "Results", body: results },
+            Part { id: "violations", name: "Violations", body: violations },
             Part { id: "charts", name: "Charts", body: charts(figures) },
             Part { id: "how", name: "How to read this", body: Markup::constant(HOW) },
         ];
@@ -54,7 +80,7 @@ impl Comparison {
         };
         add("folder", &self.sides.iter().map(|side| side.path.as_str()).collect::<Vec<_>>());
         let sizes: Vec<String> = self.sides.iter().map(Side::size).collect();
-        add("size", &sizes.iter().map(String::as_str).collect::<Vec<_>>());
+        add("runs", &sizes.iter().map(String::as_str).collect::<Vec<_>>());
         for (key, values) in self.settings(true) {
             add(&key, &values);
         }

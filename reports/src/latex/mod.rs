@@ -15,7 +15,9 @@ const LINE: usize = 82;
 const COLUMN_GAP: usize = 3;
 /// Rows that fit on a sheet of paper.
 const ROWS_MAX: usize = 45;
-const LABEL_PREFIX: &str = "label prefix";
+/// A column of words wraps at this many characters, which are about half an em each.
+const WORDS_MAX: usize = 44;
+pub(crate) const LABEL_PREFIX: &str = "label prefix";
 
 /// LaTeX itself notices a clash only in its next pass, and does not know the remedy. Beamer reads a frame once for each of its slides.
 const CLASHES: &str = r"\providecommand\seedbedonce[1]{\ifcsname beamer@slideinframe\endcsname\else\ifcsname seedbed@\detokenize{#1}\endcsname
@@ -63,6 +65,12 @@ impl Latex {
         let stem =
             name.filter(|name| name.chars().any(|c| c != '-')).map_or_else(String::new, |name| name + "-");
         Self { stem, has_prefix: prefix.is_some(), cautions: Cautions::of(experiment) }
+    }
+
+    /// For `seedbed diff`. `prefix` may be empty.
+    pub(crate) fn of_comparison(prefix: &str, cautions: Cautions) -> Self {
+        let name = if prefix.is_empty() { "diff".into() } else { key(prefix) };
+        Self { stem: name + "-", has_prefix: !prefix.is_empty(), cautions }
     }
 
     /// `tables.tex`.
@@ -205,12 +213,18 @@ fn pick(grid: &Grid, columns: &[usize]) -> Grid {
     }
 }
 
+fn longest_cell(grid: &Grid, column: usize) -> usize {
+    let cells = grid.rows.iter().filter_map(|row| row.get(column)).map(|cell| length(&cell.text));
+    cells.chain([length(&grid.header[column])]).max().unwrap_or(0)
+}
+
+fn wraps(grid: &Grid, column: usize) -> bool {
+    !grid.is_numeric(column) && longest_cell(grid, column) > WORDS_MAX
+}
+
 /// The columns in as many tables as a page's width needs, each with the columns that name its rows.
 fn parts(grid: &Grid) -> Vec<Grid> {
-    let widest = |at: usize| {
-        let cells = grid.rows.iter().filter_map(|row| row.get(at)).map(|cell| length(&cell.text));
-        cells.chain([length(&grid.header[at])]).max().unwrap_or(0) + COLUMN_GAP
-    };
+    let widest = |at: usize| COLUMN_GAP + if wraps(grid, at) { WORDS_MAX } else { longest_cell(grid, at) };
     let named: usize = (0..grid.keys).map(widest).sum();
     let mut parts: Vec<Vec<usize>> = vec![(0..grid.keys).collect()];
     let mut used = named;
@@ -227,8 +241,12 @@ fn parts(grid: &Grid) -> Vec<Grid> {
 }
 
 fn float(grid: &Grid, caption: &str, labels: &str) -> String {
-    let alignment: String =
-        (0..grid.header.len()).map(|at| if grid.is_numeric(at) { 'r' } else { 'l' }).collect();
+    let align = |at: usize| match grid.is_numeric(at) {
+        true => "r".into(),
+        false if wraps(grid, at) => format!("p{{{}em}}", WORDS_MAX / 2),
+        false => "l".to_owned(),
+    };
+    let alignment: String = (0..grid.header.len()).map(align).collect();
     let line = |cells: Vec<String>| format!("    {} \\\\\n", cells.join(" & "));
     let mut float = format!(
         "\\begin{{table}}[htbp]\n  \\centering\\footnotesize\n  \\caption{{{caption}}}{labels}\\smallskip\n"

@@ -133,7 +133,7 @@ impl<'e> Differences<'e> {
         }
         if self.rows.iter().any(|row| row.censored.is_any()) {
             note += &format!(
-                " {MARK} Means leave out values that timed out or had not ended when their run did, which favours the side with more of them."
+                " {MARK} Means leave out values that failed, timed out or had not ended when their run did, which favours the side with more of them."
             );
         }
         if let Some(names) = self.sides_with(data, |side| side.violated > side.aborted) {

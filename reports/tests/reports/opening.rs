@@ -41,7 +41,7 @@ fn question_answer_and_chart_come_first_and_long_tables_last() {
     ];
     let text = [
         "**Question:** How long",
-        "**Answer:** Messages, with protocol = bully: from ",
+        "**Answer:** Messages by ",
         "](charts/messages.svg)",
         "Messages per run",
         "Garcia-Molina",

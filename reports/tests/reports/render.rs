@@ -267,7 +267,12 @@ const DAMAGE: [(&str, &str, &str, &str); 16] = [
         "runs.csv, record 2: point 0 with seed 0 occurs twice",
     ),
     ("runs.csv", "\n0,bully,150ms,1,", "\n0,ring,150ms,1,", "runs.csv, record 2: point 0 has other keys"),
-    ("runs.csv", ",holds,", ",perhaps,", "expected `holds` or `violated` in `verdict`, found `perhaps`"),
+    (
+        "runs.csv",
+        ",holds,",
+        ",perhaps,",
+        "expected `holds`, `violated` or `not-judged` in `verdict`, found `perhaps`",
+    ),
     ("samples.csv", "\n0,0,leaderless_ms,", "\n0,0,leaderless_ms,NaN", "samples.csv, line 2: "),
     (
         "samples.csv",

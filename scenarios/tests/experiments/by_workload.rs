@@ -15,6 +15,7 @@ const TWO_JOBS: &str = r#"
 protocol = "tasks"
 cluster.nodes = 2
 network.latency = "1us"
+disk.sync = "0s"
 run = { duration = "100s", seeds = 1 }
 policy.trust = "none"
 workload = [
@@ -106,6 +107,7 @@ fn each_class_has_its_own_utilisation() {
         protocol = "tasks"
         cluster.nodes = 4
         network.latency = "1us"
+        disk.sync = "0s"
         run = { duration = "100s", seeds = 1 }
         policy = { trust = "none", node = "round-robin" }
         class = [{ name = "hub", count = 1 }, { name = "slow", count = 2 }, { name = "fast-ones", speed = 4.0 }]

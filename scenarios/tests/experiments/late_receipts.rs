@@ -7,6 +7,7 @@ const LATE_RECEIPTS: &str = r#"
 protocol = "files"
 cluster.nodes = 7
 network.latency = "1ms"
+disk.sync = "0s"
 run.duration = "12s"
 params.node = [{ weight = 0 }, { weight = 0 }, { weight = 0 }, {}, {}, {}, { weight = 0 }]
 params.scrub_every = "250ms"

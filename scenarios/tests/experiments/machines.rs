@@ -186,9 +186,9 @@ fn late_binding_warns_if_round_trips_cost_a_tenth_of_the_capacity() {
         )
     };
     // A round trip takes 2 ms.
-    assert!(warning("17ms", &[]).contains("round trips to the hub"));
-    assert_eq!(warning("19ms", &[]), "");
-    assert!(warning("19ms", &[("disk.sync", "1ms")]).contains("round trips to the hub"));
+    assert!(warning("17ms", &[("disk.sync", "0s")]).contains("round trips to the hub"));
+    assert_eq!(warning("19ms", &[("disk.sync", "0s")]), "");
+    assert!(warning("19ms", &[]).contains("round trips to the hub"));
     assert_eq!(warning("1ms", &[("params.binding", "push")]), "");
 }
 

@@ -62,7 +62,7 @@ pub use usage::Usage;
 
 /// The version of the simulator's model. Every change that moves a random draw or the order of events raises
 /// it. With the same model version, scenario and seed, a run has the same digest.
-pub const MODEL_VERSION: u32 = 26;
+pub const MODEL_VERSION: u32 = 27;
 
 /// The description of a world: its nodes, network, disks, clocks, CPUs, and its seed.
 #[derive(Clone, Debug, Default)]
@@ -399,6 +399,11 @@ impl<P: Protocol> World<P> {
     /// Replaces the faults to come.
     pub fn set_faults(&mut self, faults: Schedule) {
         self.faults = faults;
+    }
+
+    /// Adds one action to the faults.
+    pub fn act_at(&mut self, at: Time, action: crate::fault::Action) {
+        self.faults.act(at, action);
     }
 
     /// Continues with another seed: all random draws from now on differ.

@@ -99,7 +99,7 @@ fn one_seed_names_a_winner_only_if_it_is_the_whole_experiment() {
 #[test]
 fn long_runs_with_a_rhythm_keep_their_percentiles_also_after_a_merge() {
     let folder = empty_folder("rhythm");
-    // Tasks alternate between a fast worker and one that takes 40 to 80 ms. So 10 % of all take more than 72 ms, plus 2 ms of messages.
+    // Tasks alternate between a fast worker and one that takes 40 to 80 ms. So 10 % of all take more than 72 ms, plus 2 ms of messages and a sync.
     let scenario = "protocol = 'tasks'
         answer = 'The p90 is {p90: response_s in ms}.'
         cluster.nodes = 3
@@ -116,6 +116,6 @@ fn long_runs_with_a_rhythm_keep_their_percentiles_also_after_a_merge() {
     for arguments in ["run a.toml --seeds 1 --no-report --out a", "merge a --out b"] {
         let text = printed(&folder, arguments, 0);
         let p90: f64 = text.split_once("The p90 is ").unwrap().1.split(' ').next().unwrap().parse().unwrap();
-        assert!((p90 - 74.0).abs() < 1.0 && !text.contains("warning"), "{text}");
+        assert!((p90 - 75.0).abs() < 1.0 && !text.contains("warning"), "{text}");
     }
 }

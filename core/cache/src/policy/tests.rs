@@ -163,18 +163,37 @@ fn objects_get_their_sizes_from_a_list_or_a_column() {
     }
 }
 
+/// The requests of a seed, each drawn with the dice of another step.
+fn requests_of_seed(mut load: Load, seed: u64) -> Vec<crate::Request> {
+    load.written.requests = 200;
+    load.supply_shared(&|_: &str| Ok(String::new())).unwrap();
+    let keys = Keys::from_seed(seed);
+    let request = |number| load.request_of_run(number, &Dice::new(&keys, NodeId(0), Life(0), 3 * number));
+    (0..300).filter_map(request).collect()
+}
+
 #[test]
-fn requests_follow_the_seed_only_if_the_load_says_so() {
-    let requests = |per_seed, seed| {
+fn each_seed_draws_its_own_requests_unless_the_load_fixes_them() {
+    let differ = |per_seed, sample| {
         let mut load = Load::default();
-        load.written.requests = 20;
-        load.written.per_seed = per_seed;
-        load.supply_shared(&|_: &str| Ok(String::new())).unwrap();
-        let keys = Keys::from_seed(seed);
-        let request = |number| load.request_of_run(number, &mut Dice::new(&keys, NodeId(0), Life(0), number));
-        (0..30).filter_map(request).map(|request| request.key).collect::<Vec<_>>()
+        (load.written.per_seed, load.written.sample) = (per_seed, sample);
+        requests_of_seed(load.clone(), 1) != requests_of_seed(load, 2)
     };
-    assert_eq!(requests(false, 1), requests(false, 2));
-    assert_ne!(requests(true, 1), requests(true, 2));
-    assert_eq!(requests(true, 0), requests(false, 0), "with the dice of `sample`, both follow the same law");
+    assert!(differ(None, None) && differ(Some(true), None));
+    assert!(!differ(Some(false), None) && !differ(None, Some(0)) && !differ(None, Some(1)));
+}
+
+#[test]
+fn a_load_that_looks_ahead_has_the_same_requests_and_knows_each_next_one() {
+    let mut ahead = Load::default();
+    ahead.look_ahead();
+    for seed in [1, 2, 1] {
+        let keys: Vec<u64> = requests_of_seed(Load::default(), seed).iter().map(|it| it.key).collect();
+        let next = |number: usize| (number + 1..keys.len()).find(|later| keys[*later] == keys[number]);
+        let expected = (0..200).map(|number| crate::Request {
+            key: keys[number],
+            next: next(number).map_or(u64::MAX, |it| it as u64),
+        });
+        assert_eq!(requests_of_seed(ahead.clone(), seed), expected.collect::<Vec<_>>());
+    }
 }

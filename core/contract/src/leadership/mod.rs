@@ -164,6 +164,17 @@ impl Default for Leadership {
 }
 
 impl Leadership {
+    /// The metrics that depend on whom a leader reaches.
+    pub const OF_REACH: [Metric; 7] = [
+        Self::UNAVAILABLE,
+        Self::UNAVAILABLE_TOTAL,
+        Self::AVAILABILITY,
+        Self::FAILOVER,
+        Self::FIRST_LEADER,
+        Self::OUTCOME,
+        Self::SETTLED,
+    ];
+
     /// What a probe says once [`has_degraded_link`] was true of a leader that was deposed.
     pub const DEGRADED_WARNING: &str = "a leader with slow or partly lossy links was deposed: `unavailable_ms` and \
         `failover_ms` do not count the time until its followers gave it up";

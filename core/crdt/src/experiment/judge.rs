@@ -586,10 +586,9 @@ impl SyncJudge {
     /// See [`Probe::warnings`](seedbed_contract::Probe::warnings).
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        self.has_unsteady_reads
-            .then(|| UNSTEADY_READS.into())
+        self.spreading
+            .warning()
             .into_iter()
-            .chain(self.spreading.warning())
             .chain(self.staleness.warning())
             .chain(self.has_untold_read.then(|| UNTOLD_READ.into()))
             .collect()
@@ -624,6 +623,8 @@ impl SyncJudge {
             NO_UPDATE
         } else if self.lacks_acknowledgement() {
             "no update was acknowledged"
+        } else if check == CONVERGENT.name && self.has_unsteady_reads {
+            UNSTEADY_READS
         } else if check == NOTHING_LOST.name && self.has_false_report {
             "the reads contradict what the replicas report as applied"
         } else if check == NOTHING_LOST.name

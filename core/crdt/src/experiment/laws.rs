@@ -20,7 +20,7 @@ const ASSOCIATIVE: Check =
 const IDEMPOTENT: Check = Check { name: "idempotent", about: "merge(a, a) == a" };
 const INFLATIONARY: Check =
     Check { name: "inflationary", about: "merge(before, after) == after, for each update" };
-const CONVERGENT: Check =
+pub(super) const CONVERGENT: Check =
     Check { name: "convergent", about: "replicas that have the same updates have equal states and values" };
 pub(super) const NOTHING_LOST: Check = Check {
     name: "nothing-acknowledged-is-lost",

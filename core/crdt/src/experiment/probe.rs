@@ -7,7 +7,7 @@ use seedbed_contract::{
 };
 use seedbed_core_documents::{RESIDUE, SPREAD, STATE_BYTES, VISIBILITY};
 
-use super::laws::{Laws, MEANING};
+use super::laws::{CONVERGENT, Laws, MEANING};
 use super::reads::Reads;
 use super::spreading::Spreading;
 use super::staleness::Staleness;
@@ -173,12 +173,7 @@ impl<C: Source> Probe<Replica<C>> for ReplicaProbe {
     }
 
     fn warnings(&self) -> Vec<String> {
-        self.laws
-            .has_unsteady_reads
-            .then(|| UNSTEADY_READS.into())
-            .into_iter()
-            .chain(self.spreading.warning())
-            .collect()
+        Vec::from_iter(self.spreading.warning())
     }
 
     fn cases(&self, check: &str) -> Option<u64> {
@@ -191,6 +186,9 @@ impl<C: Source> Probe<Replica<C>> for ReplicaProbe {
     fn not_judged(&self, check: &str, _: &dyn View<Replica<C>>) -> Option<String> {
         if self.lacks_model_for(check) {
             return Some(NO_MODEL.into());
+        }
+        if check == CONVERGENT.name && self.laws.has_unsteady_reads {
+            return Some(UNSTEADY_READS.into());
         }
         if check == MEANING.name
             && let Some(why) = self.laws.insertions.obstacle()

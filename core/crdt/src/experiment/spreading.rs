@@ -133,6 +133,9 @@ impl Spreading {
 
     /// Censors the updates that some replica still lacks.
     pub(super) fn finish(&self, end: Time, findings: &mut Findings) {
+        if self.warning().is_some() {
+            [VISIBILITY, SPREAD].into_iter().for_each(|metric| findings.withhold(metric.name));
+        }
         let mut missing = 0;
         for update in self.updates.values() {
             if let Progress::Acknowledged { lacking, is_measured } = &update.progress {

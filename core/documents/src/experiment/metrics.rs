@@ -217,5 +217,5 @@ pub(crate) fn directions() -> Directions {
 }
 
 /// A warning. A warm-up leaves out only the durations that have ended.
-pub const LEFT_FROM_WARM_UP: &str = "updates of the warm-up have never reached all replicas. They count as censored, so `visibility_ms` \
-    and `spread_ms` are too high: remove `run.warmup`. `residue` leaves them out";
+pub const LEFT_FROM_WARM_UP: &str = "updates of the warm-up have never reached all replicas. So `visibility_ms` and `spread_ms` \
+    have no value: remove `run.warmup`. `residue` leaves them out";

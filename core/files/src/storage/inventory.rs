@@ -23,7 +23,7 @@ const ORDERS_MAX: usize = 2048;
 /// While fetches queue for a narrow link, a node copies only this many chunks at a time, so that downloads do not wait long behind them.
 const COPYING_MIN: usize = 3;
 /// With more bytes on their way to the disk, the node refuses chunks.
-const STORING_MAX: u64 = 40 << 20;
+pub(crate) const STORING_MAX: u64 = 40 << 20;
 
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct Inventory {

@@ -65,11 +65,7 @@ impl Subject for Edges {
         edges.filter_map(|edge| edge.images.directory.as_ref()).for_each(|directory| directory.end(hooks));
     }
 
-    fn mismatch(parameters: &Parameters, load: &Load) -> Option<(&'static str, Problem)> {
-        if load.is_per_seed() && parameters.policy == Policy::Belady {
-            let why = "`belady` must know all requests ahead: sweep `workload.command.sample` instead";
-            return Some(("per_seed", Problem::new(Span::default(), why)));
-        }
+    fn mismatch(_: &Parameters, load: &Load) -> Option<(&'static str, Problem)> {
         let why = "all images of `edges` have one size: use the protocol `cache`";
         Some((load.key_of_sizes()?, Problem::new(Span::default(), why)))
     }
@@ -118,13 +114,18 @@ impl Subject for Edges {
     fn caveats() -> &'static [&'static str] {
         &[
             "Only the node with the role `clients` takes commands.",
-            "Without `workload.command.per_seed`, all seeds ask for the same images in the same order.",
             "Images never expire, and nobody can remove one.",
         ]
     }
 
     fn supply_shared(load: &mut Load, files: &dyn Files) -> Result<(), (&'static str, String)> {
         load.supply_shared(files)
+    }
+
+    fn fit_to_nodes(load: &mut Load, configs: &[&Config], _: &dyn Files) {
+        if configs.iter().any(|config| config.parameters.policy == Policy::Belady) {
+            load.look_ahead();
+        }
     }
 
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Request> {

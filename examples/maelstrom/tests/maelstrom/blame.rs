@@ -48,14 +48,14 @@ fn after_each_kind_of_fault_servers_get_as_long_as_it_has_lasted() {
 }
 
 #[test]
-fn servers_that_stop_violate_the_check_and_overloaded_ones_get_a_warning() {
+fn servers_that_stop_violate_the_check_and_overloaded_ones_leave_it_open() {
     let folder = Folder::new("blame-stall");
     let run = "duration = '20s'";
     let deadlock = "time.sleep(999 * number)";
     under_load(&folder, deadlock, run, "1s", "")
         .expect(1, &["no `GET /` has succeeded since 50", "timed out"]);
     under_load(&folder, deadlock, run, "60s", "").expect(0, &["no `GET /` succeeds after 1s"]);
-    under_load(&folder, "time.sleep(0.8)", run, "2s", "").expect(0, &["✓ served", "overloaded or stuck"]);
+    under_load(&folder, "time.sleep(0.8)", run, "2s", "").expect(0, &["? served", "overloaded or stuck"]);
     let sound = under_load(&folder, "time.sleep(0.4)", run, "2s", "");
     assert!(!sound.expect(0, &["✓ served"]).text.contains("warning"), "{}", sound.text);
 }

@@ -189,6 +189,7 @@ fn a_power_failure_undoes_the_names_whose_directory_was_not_synced() {
     assert_eq!(ran.rests_after(" after "), expected.map(|(name, tree)| format!("{name}: {tree}")));
     let loses_nothing = [
         crash("unsynced", "29s"),
+        format!("params.lose_unsynced_names = false\n{}", crash("unsynced", "1s")),
         format!("{LOSES_NAMES}{}", crash("nothing", "29s")),
         format!("{LOSES_NAMES}{}", crash("unsynced", "36s")),
     ];
@@ -199,6 +200,21 @@ fn a_power_failure_undoes_the_names_whose_directory_was_not_synced() {
             ran.rests_after(" before "),
             "{rest}"
         );
+    }
+}
+
+#[test]
+fn by_default_a_name_is_durable_after_any_sync_or_five_seconds() {
+    let code = "
+def first():
+    os.mkdir('/node/before')
+    put('/node/other', 'x')
+    os.mkdir('/node/after')
+def again():
+    print('keeps:', tree('/node'))";
+    let folder = Folder::new("ext4-names");
+    for (at, kept) in [("4s", "before/ other=x"), ("7s", "after/ before/ other=x")] {
+        assert_eq!(folder.replay_disk(code, &crash("unsynced", at)).rests_after("keeps:"), [kept], "{at}");
     }
 }
 

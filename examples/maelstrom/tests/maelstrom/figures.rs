@@ -164,10 +164,7 @@ fn a_pattern_that_reads_nothing_warns_and_gives_no_value() {
         r#"params.metrics = { job_ms = "took {value} ms", absent_ms = "tok {value} ms", retries = "retry" }"#;
     folder
         .measure(1, code, metrics)
-        .expect(
-            0,
-            &["`job_ms` leaves out values", "\"1,560\"", "the metric `absent_ms`", "the metric `retries`"],
-        )
+        .expect(0, &["`job_ms` has no value", "\"1,560\"", "the metric `absent_ms`", "the metric `retries`"])
         .expect_none_of(&["job_ms.mean", "absent_ms.mean"]);
     let sweep = r#"sweep = [{ name = "lines", key = "params.run", values = ["python3 -S it.py 0 0", "python3 -S it.py 0 1"] }]"#;
     folder.write_measured(1, code, &format!("{metrics}\n{sweep}"));

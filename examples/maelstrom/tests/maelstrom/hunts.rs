@@ -33,7 +33,7 @@ class = [
     let hunt = folder.hunt(scenario, "--runs 8");
     hunt.expect(0, &["✓ every check holds in 8 runs"]);
     assert_eq!(hunt.word_after("runs in which a check was judged: scripts-pass"), "7");
-    let spared = ["scripts-pass: not judged: no fault has struck while a script ran", "fails in strict mode"];
+    let spared = ["scripts-pass: not judged: no fault has struck while a script ran", "no run has judged it"];
     folder.hunt(&format!("{scenario}hunt.faults = [\"crash-in-step\"]"), "--runs 3").expect(1, &spared);
 }
 
@@ -62,12 +62,8 @@ while sleep 2; do echo data > new; sync; {removal} mv new state; : >> saved; don
     let folder = Folder::new("hunt-between");
     folder.hunt_shell(&code("rm -f state;"), "", "--runs 30 --first").expect(1, &["✗ no-panic"]);
     folder.run("replay found/it-no-panic.toml --seed 0").expect(1, &["exit status: 3"]);
-    let names = "`params.lose_unsynced_names` is off";
     let keys = "hunt.faults = [\"crash-in-step\"]\n";
-    folder.hunt_shell(&code(""), keys, "--runs 4").expect(0, &["crash-in-step 3", names]);
-    let with_names =
-        folder.hunt_shell(&code(""), &format!("{keys}params.lose_unsynced_names = true"), "--runs 1");
-    assert!(!with_names.text.contains("not tested"), "{}", with_names.text);
+    folder.hunt_shell(&code(""), keys, "--runs 4").expect(0, &["crash-in-step 3"]);
     let with_step = r#"class = [{ name = "slow", step = "1ms" }]"#;
     folder.hunt_shell(&code(""), with_step, "--runs 1").expect(0, &["not tested: crashes between changes"]);
 }
@@ -178,16 +174,16 @@ params.roles = {{ leader = "I am the leader", follower = "new coordinator is" }}
 }
 
 #[test]
-fn eventually_warns_of_a_condition_that_is_false_at_the_end() {
+fn eventually_fails_for_a_condition_that_is_false_at_the_end() {
     let folder = Folder::new("relapse");
     folder.write("elect.py", ELECTION);
     // The old leader returns at the healing. Its program starts a moment later.
     let rest = "fault = [{ kind = \"crash\", target = \"leader\", at = \"5s\" }]\ncheck = [{ eventually = \"one-leader\" }]";
-    for (flaw, warns) in [("never-steps-down", true), ("none", false)] {
+    for (flaw, code, words) in
+        [("never-steps-down", 1, "is false at the end of the run"), ("none", 0, "✓ eventually one-leader")]
+    {
         folder.write("it.toml", &format!("{HEAD}{}", election(flaw, rest)));
-        let ran = folder.run("replay it.toml --seed 0");
-        ran.expect(0, &["✓ eventually one-leader"]);
-        assert_eq!(ran.text.contains("`one-leader` is false at the end of the run"), warns, "{}", ran.text);
+        folder.run("replay it.toml --seed 0").expect(code, &[words]);
     }
 }
 

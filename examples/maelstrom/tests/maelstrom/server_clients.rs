@@ -8,6 +8,7 @@ import json, os, socket, sys, time, _thread
 flags = dict(word.partition("=")[::2] for word in sys.argv[1:])
 is_restart = os.path.exists("journal")
 journal = open("journal", "a+")
+os.fsync(os.open(".", os.O_RDONLY))
 journal.seek(0)
 entries = [] if "forgets" in flags else [json.loads(line) for line in journal]
 if "drops-last" in flags:

@@ -131,6 +131,7 @@ mapped.flush()
 os.fsync(write('temporary'))
 os.rename('temporary', 'renamed')
 write('none')
+os.fsync(os.open('.', os.O_RDONLY))
 time.sleep(100)";
     let folder = Folder::new("files");
     let synced = "kept: fsync fdatasync o_sync o_dsync rwf_sync rwf_dsync sync syncfs msync renamed";
@@ -191,6 +192,7 @@ fn patterns_give_roles_and_one_that_never_matches_judges_nothing() {
         format!(
             "print('\\x1b[1mleads\\x1b[0m term 1' if me == 0 and not os.path.exists('was') else 'follows')
 open('was', 'w')
+os.sync()
 time.sleep(1.5)
 if me == 1: print('leads term {term}')
 time.sleep(100)"
@@ -209,8 +211,8 @@ time.sleep(100)"
         .expect(0, &["✓ eventually one-leader", "✓ one-leader-per-term"]);
     folder.run("run it.toml --out out").expect(0, &["failover"]);
     assert!(folder.read("out/charts/timeline.svg").contains("follower"));
-    folder.servers(3, &code(1), &rest("leads", "follows")).expect(0, &["✗ one-leader-per-term"]);
-    folder.run("run it.toml --strict --no-report").expect(1, &["one-leader-per-term"]);
+    folder.servers(3, &code(1), &rest("leads", "follows")).expect(1, &["✗ one-leader-per-term"]);
+    folder.run("run it.toml --no-report").expect(1, &["one-leader-per-term"]);
     let misspelt = folder.servers(3, &code(1), &rest("laeds", "follows"));
     misspelt.expect(0, &["not judged", "no pattern of the role `leader` has matched"]);
     assert!(!misspelt.text.contains('✓'), "{}", misspelt.text);

@@ -126,7 +126,7 @@ fn side<'a>(chosen: &Chosen, cli: &'a Cli) -> anyhow::Result<(Side<'a>, String)>
 
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
-  seedbed why kv-flaws --set flaw=old-terms --seed 1")]
+  seedbed why kv-flaws --set flaw=old-terms --seed 2")]
 pub(in crate::commands) struct Why {
     #[command(flatten)]
     chosen: Chosen,

@@ -68,7 +68,12 @@ impl Explore {
             true => writeln!(text, ": no state is left")?,
             false => writeln!(text, ": incomplete, all runs of up to {} events", found.depth)?,
         }
-        found.checks.iter().try_for_each(|check| writeln!(text, "\u{2713} {check}"))?;
+        for check in &found.checks {
+            match found.may_miss {
+                true => writeln!(text, "? {check}: no violation found, but not judged")?,
+                false => writeln!(text, "\u{2713} {check}")?,
+            }
+        }
         let of_file = unjudged_of_file(&experiment.points[0], &found.checks);
         let is_in_file = |rule: &Rule| {
             scenario
@@ -88,7 +93,7 @@ impl Explore {
         for name in target.unchecked() {
             writeln!(text, "\u{2013} {name}: unchecked, as the scenario asks")?;
         }
-        // Strict mode asks only for the sorts of checks that a search without a clock can judge. A check that the file does not ask for
+        // A failure concerns only the sorts of checks that a search without a clock can judge. A check that the file does not ask for
         // may belong to an unused feature.
         let is_missed = |rule: &&Rule| {
             why_unjudged(rule, &found.checks) == Some(OUT_OF_REACH)
@@ -97,7 +102,7 @@ impl Explore {
         };
         let missed: Vec<&Rule> = target.rules().iter().filter(is_missed).collect();
         for rule in &missed {
-            writeln!(text, "\u{2717} {rule}: the search has not judged it, which fails in strict mode")?;
+            writeln!(text, "\u{2717} {rule}: the search has not judged it")?;
         }
         if found.may_miss {
             text +=
@@ -107,7 +112,7 @@ impl Explore {
         if !scenario.check.is_empty() && of_file.len() == scenario.check.len() {
             bail!("`explore` judged none of the file's checks: use `run`, or add a check that it can judge");
         }
-        Ok(if missed.is_empty() { Verdict::Holds } else { Verdict::Violated })
+        Ok(if !missed.is_empty() { Verdict::Violated } else { Verdict::Holds })
     }
 }
 

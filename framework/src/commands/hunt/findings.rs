@@ -28,7 +28,7 @@ pub(super) struct Folder<'a> {
 #[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
 pub(super) enum Ending {
     NothingFound,
-    /// In strict mode, no run has judged a named check.
+    /// No run has judged a named check.
     NeverJudged,
     Found,
 }
@@ -180,9 +180,9 @@ impl<'a> Folder<'a> {
         if findings.is_empty() {
             let without_cases = tally.checks_without_cases(self.target);
             without_cases.iter().try_for_each(|line| print(&format!("\u{2013} {line}\n")))?;
-            let failures = tally.strict_failures(self.target);
+            let failures = tally.never_judged(self.target);
             failures.iter().try_for_each(|failure| print(&marked(&format!("\u{2717} {failure}\n"))))?;
-            failures.iter().try_for_each(|failure| record::strict_failure(failure))?;
+            failures.iter().try_for_each(|failure| record::never_judged(failure))?;
             print(&marked(&match gaps.is_empty() {
                 true if !without_cases.is_empty() => format!("\u{2713} no violation in {runs} runs\n"),
                 true => format!("\u{2713} every check holds in {runs} runs\n"),

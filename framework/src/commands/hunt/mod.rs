@@ -109,7 +109,7 @@ impl Chosen {
 // Whether a search is in strict mode.
 #[derive(Args, Clone, Copy, Debug)]
 struct Strictness {
-    /// Also fail if a check that the scenario names is never judged
+    /// In a scenario without `[[check]]`, also fail if a check of the protocol is never judged
     #[arg(long)]
     strict: bool,
 }

@@ -43,8 +43,8 @@ pub(super) fn warning(text: &str) -> Result<()> {
     append(&json!({ "kind": "warning", "text": text }))
 }
 
-/// A reason why the hunt fails in strict mode.
-pub(super) fn strict_failure(text: &str) -> Result<()> {
+/// A named check that no run has judged.
+pub(super) fn never_judged(text: &str) -> Result<()> {
     append(&json!({ "kind": "strict", "text": text }))
 }
 

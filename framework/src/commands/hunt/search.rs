@@ -7,7 +7,7 @@ use anyhow::{Context, Error, ensure};
 use clap::Args;
 use seedbed_contract::{Duration, FaultKind};
 use seedbed_runner::batch::workers::executor::Remote;
-use seedbed_runner::hunt::{Search, Target, try_crashpoints};
+use seedbed_runner::hunt::{Search, Target};
 use seedbed_runner::registry::Registry;
 
 use super::findings::{Ending, Folder, Interrupt, save_other_way};
@@ -235,10 +235,9 @@ impl Crashpoints {
 
     fn search(&self, target: &Target<'_>, name: &str) -> anyhow::Result<Ending> {
         let mut progress = None;
-        let crashed =
-            try_crashpoints(&target.seed(self.chosen.seed), self.down, self.length, &mut |done, all| {
-                progress.get_or_insert_with(|| Progress::new(name, all, "crashes", None)).at(done);
-            });
+        let crashed = target.crashpoints(self.chosen.seed, self.down, self.length, &mut |done, all| {
+            progress.get_or_insert_with(|| Progress::new(name, all, "crashes", None)).at(done);
+        });
         progress.inspect(Progress::finish);
         let crashed = crashed.map_err(Error::msg)?;
         let folder = Folder::new(target, &self.out, name);

@@ -23,8 +23,9 @@ seedbed_contract::settings! {
         pub copy: Vec<Spanned<String>> = Vec::new(), in 0..=1000;
         /// Further folders of its own disk, such as `/data`.
         pub folders: Vec<Spanned<String>> = Vec::new(), in 0..=100;
-        /// A power failure also undoes each creation, rename, link and removal whose directory was not synced.
-        pub lose_unsynced_names: bool = false;
+        /// Whether a power failure undoes each creation, rename, link and removal whose directory was not synced, or none. Default:
+        /// as on ext4, it undoes those of the last 5 s that no sync has followed.
+        pub lose_unsynced_names: Option<bool> = None;
         /// The folder in which `run` and `copy` find their files, relative to the scenario's. A class cannot have its own.
         pub folder: Spanned<String> = String::from(".").into(), in 1..=4096;
         /// Lines that are typed into it at each start.

@@ -27,8 +27,20 @@ pub struct Layout {
     /// Files and folders, each with the real one of which it is a copy. A copy has the mode of its original, but its owner can
     /// write to a file. That of a folder has only the content that is listed here, too.
     pub copies: Vec<(PathBuf, PathBuf)>,
-    /// Whether a power failure undoes each creation, rename, link and removal whose directory was not synced.
-    pub loses_unsynced_names: bool,
+    /// When a creation, rename, link or removal survives a power failure.
+    pub names: NameDurability,
+}
+
+/// When the change of a name becomes durable.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub enum NameDurability {
+    /// With the change itself.
+    #[default]
+    AtOnce,
+    /// With a later sync of any file, or after 5 s. ext4 has one journal for all names, and commits it at these times.
+    Ext4,
+    /// With a sync of its directory, or when Linux writes that back. POSIX promises no more.
+    Posix,
 }
 
 impl Layout {

@@ -1,7 +1,7 @@
 //! The files of a simulated machine.
 //!
 //! They are real files, so reading and mapping them is the work of Linux. The disk remembers what each had at its last sync, and a
-//! power failure puts that back. Creating, renaming and removing are durable at once, unless the [`Layout`] says otherwise.
+//! power failure puts that back. The [`Layout`] says when creating, renaming and removing are durable.
 
 mod content;
 mod image;
@@ -28,7 +28,7 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use self::content::Content;
 pub(crate) use self::image::PAGE_BYTES;
 use self::journal::Journal;
-pub use self::layout::Layout;
+pub use self::layout::{Layout, NameDurability};
 pub(crate) use self::layout::{create_folder, write_text};
 use self::limits::BYTES_PER_NEW_FILE;
 pub(crate) use self::listing::Listed;
@@ -48,6 +48,8 @@ use crate::net::Host;
 const WRITE_BACK_AFTER: u64 = 30 * NANOS_PER_SECOND;
 /// How often Linux looks for files to write back.
 const WRITE_BACK_EVERY: u64 = 5 * NANOS_PER_SECOND;
+/// How long the journal of ext4 keeps a change before it commits it.
+const EXT4_COMMIT_AFTER: u64 = 5 * NANOS_PER_SECOND;
 /// Lower numbers of inodes are left for the entries `.` and `..` of listings.
 const FIRST_INODE: u64 = 16;
 /// The time of the files that a machine has at first: 2025-01-01.
@@ -90,7 +92,7 @@ pub(crate) struct Disk {
     syncing: VecDeque<(u64, FileId)>,
     write_back_at: Option<u64>,
     unmeasured_bytes: u64,
-    loses_unsynced_names: bool,
+    names: NameDurability,
     /// It stays empty unless the disk loses unsynced names.
     journal: Journal,
     /// How often any name has changed.
@@ -129,7 +131,7 @@ impl Disk {
             syncing: VecDeque::new(),
             write_back_at: None,
             unmeasured_bytes: 0,
-            loses_unsynced_names: layout.loses_unsynced_names,
+            names: layout.names,
             journal: Journal::default(),
             name_changes: 0,
             listings: HashMap::new(),
@@ -137,12 +139,16 @@ impl Disk {
         disk.fill(layout).map(|()| disk)
     }
 
+    fn loses_unsynced_names(&self) -> bool {
+        self.names != NameDurability::AtOnce
+    }
+
     fn fill(&mut self, layout: &Layout) -> io::Result<()> {
         for (path, text) in stand_ins::of_machine(&self.hosts, self.me) {
             write_text(&self.view.real(path.as_ref()), &text)?;
         }
         layout.write(&self.view)?;
-        if self.loses_unsynced_names {
+        if self.loses_unsynced_names() {
             fs::create_dir(self.view.real(ATTIC.as_ref()))?;
         }
         for Found { path, metadata } in Tree::unlocked(self.view.root.clone(), Tree::walk)? {
@@ -246,6 +252,9 @@ impl Disk {
     /// Begins one sync of these files and folders, and returns its number.
     pub(crate) fn begin_sync(&mut self, parts: &[FilePart]) -> io::Result<u64> {
         self.last_sync += 1;
+        if self.names == NameDurability::Ext4 {
+            self.journal.begin_sync(self.last_sync, None);
+        }
         for part in parts {
             self.add_to_sync(part)?;
             if part.metadata.is_dir() {
@@ -296,18 +305,28 @@ impl Disk {
     pub(crate) fn advance(&mut self, clocks: Clocks) -> io::Result<()> {
         self.clocks = clocks;
         let now = clocks.steady;
+        if self.names == NameDurability::Ext4
+            && let Some(due) = now.checked_sub(EXT4_COMMIT_AFTER)
+        {
+            self.write_back_names(due);
+        }
         if self.write_back_at.is_none_or(|at| at > now) {
             return Ok(());
         }
         let due = now - WRITE_BACK_AFTER;
-        for record in self.journal.write_back(due) {
-            self.release(record.number, &record.operation);
-        }
+        self.write_back_names(due);
         Tree::unlocked(self.view.root.clone(), |tree| self.write_back(tree, due))?;
         let of_files = self.entries.values().filter_map(|entry| entry.content.unsynced_since());
         let oldest = of_files.chain(self.journal.unsynced_since()).min();
         self.write_back_at = oldest.map(|since| (since + WRITE_BACK_AFTER).max(now + WRITE_BACK_EVERY));
         Ok(())
+    }
+
+    /// Makes the changes of names up to this time durable.
+    fn write_back_names(&mut self, due: u64) {
+        for record in self.journal.write_back(due) {
+            self.release(record.number, &record.operation);
+        }
     }
 
     /// Makes each file durable that has had unsynced changes at this time.
@@ -332,7 +351,7 @@ impl Disk {
     pub(crate) fn lose_power(&mut self, torn: Option<u64>) -> io::Result<Vec<NameChange>> {
         let mut dice = torn.map(ChaCha8Rng::seed_from_u64);
         let mut draw = || dice.as_mut().map(Rng::next_u64);
-        let lost = if self.loses_unsynced_names { self.journal.lose_power(draw()) } else { Vec::new() };
+        let lost = if self.loses_unsynced_names() { self.journal.lose_power(draw()) } else { Vec::new() };
         Tree::unlocked(self.view.root.clone(), |tree| {
             if !lost.is_empty() {
                 undo::undo(self, tree, &lost)?;

@@ -62,7 +62,7 @@ impl Disk {
     pub(crate) fn note_creation(&mut self, real: &Path, seen: &Path) -> io::Result<()> {
         self.adopt(&real.symlink_metadata()?, seen.into());
         self.touch_parent(real);
-        if self.loses_unsynced_names {
+        if self.loses_unsynced_names() {
             let operation = Operation::Create { slot: self.slot(real)?, inode: self.last_inode };
             self.record(operation, NameChange::Create(seen.into()));
         }
@@ -71,7 +71,7 @@ impl Disk {
 
     /// Must come before each other change of a name, and [`finish_name_change`](Self::finish_name_change) after it.
     pub(crate) fn prepare_name_change(&mut self, change: NameChange) -> PreparedChange {
-        let operation = if self.loses_unsynced_names { self.operation_of(&change) } else { Ok(None) };
+        let operation = if self.loses_unsynced_names() { self.operation_of(&change) } else { Ok(None) };
         PreparedChange { change, operation }
     }
 

@@ -12,7 +12,8 @@ pub(super) use ending::mark;
 
 use super::Plot;
 use super::axis::{Axis, Zero};
-use super::frame::{Swatch, draw_legend, draw_notes, heading, shorten};
+use super::frame::{Swatch, draw_legend, draw_notes, heading};
+use super::label::shorten;
 use super::palette::{FAULT, INKS, bar_inks};
 use super::scene::{Align, Ink, Point, Scene, Type};
 use super::strip::Strip;

@@ -106,7 +106,7 @@ impl<'e> Rows<'e> {
             let look = Type { size: (row.height + row.gap - 1.0).clamp(least, tick.size), ..tick };
             if middle - look.size / 2.0 >= written_to {
                 let at: Point = (left - 8.0, middle + look.size * 0.36);
-                scene.text(at, &shorten(row.node, look.size, across.names()), Align::Right, look);
+                scene.label(at, &shorten(row.node, look.size, across.names()), Align::Right, look);
                 scene.line(&[(left - 4.0, middle), (left, middle)], 0.8, GREY, &[]);
                 written_to = middle + look.size / 2.0 + 1.0;
             }

@@ -11,7 +11,7 @@ use super::sheet::Sheet;
 use super::{Plot, TIME};
 use crate::data::Data;
 use crate::failures::Failed;
-use crate::requests::{LATENCY, metric_of, shows_requests};
+use crate::requests::{LATENCY, RequestMark, RequestResult, metric_of, shows_requests};
 use crate::rows::{Chart, ChartKind, Role, Run};
 
 /// The name of the chart that each report with requests gets.
@@ -37,7 +37,8 @@ pub(crate) fn unasked(data: &Data<'_>) -> Option<Chart> {
     let failed = |run: &Run| Failed::of_run(data, run).map_or(0.0, Failed::share);
     let has_faults = |run: &Run| faults.contains_key(&id(run));
     // Of equal runs, `max_by` takes the last.
-    let runs = experiment.runs.iter().rev().filter(|run| marks.contains_key(&id(run)));
+    let runs =
+        experiment.runs.iter().rev().filter(|run| marks.get(&id(run)).is_some_and(|it| has_course(it)));
     let run = runs.max_by(|one, other| {
         failed(one).total_cmp(&failed(other)).then(has_faults(one).cmp(&has_faults(other)))
     })?;
@@ -60,6 +61,12 @@ pub(crate) fn unasked(data: &Data<'_>) -> Option<Chart> {
         ..Chart::default()
     };
     is_asked(&chart, data).then_some(chart)
+}
+
+/// One dot shows no course over time, and neither do requests that all succeed at once.
+fn has_course(marks: &[&RequestMark]) -> bool {
+    marks.len() > 1
+        && marks.iter().any(|mark| mark.latency_ms > 0.0 || mark.outcome != RequestResult::Succeeded)
 }
 
 pub(super) fn draw(chart: &Chart, data: &Data<'_>, sheet: Sheet) -> Result<Scene, String> {

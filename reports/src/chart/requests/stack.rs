@@ -4,7 +4,8 @@ use seedbed_sort::ColdSort;
 
 use super::id;
 use crate::chart::axis::{Axis, Zero};
-use crate::chart::frame::{Frame, PanelPlace, Slot, Swatch, draw_notes, heading, shorten_bold};
+use crate::chart::frame::{Frame, PanelPlace, Slot, Swatch, draw_notes, heading};
+use crate::chart::label::shorten_bold;
 use crate::chart::palette::FAULT;
 use crate::chart::range::Range;
 use crate::chart::scene::{Align, Point, Scene, Type};
@@ -140,7 +141,7 @@ impl<'e> Stack<'e> {
         for (panel, faults) in self.panels.iter().zip(&faults) {
             let look = Type { is_bold: true, ..sheet.tick() };
             let left = if sheet.is_narrow() { sheet.margin() } else { across.left };
-            scene.text(
+            scene.label(
                 (left, top + 10.0),
                 &shorten_bold(&panel.heading, look.size, right - left),
                 Align::Left,

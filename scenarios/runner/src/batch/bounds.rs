@@ -71,6 +71,13 @@ pub(super) fn judge_in_run(
     }
 }
 
+/// A metric of the bound whose value the run has [withheld](seedbed_contract::Findings::withhold).
+pub(super) fn withheld_metric(outcome: &RunOutcome, bound: &Threshold) -> Option<&'static str> {
+    let text = bound.to_string();
+    let mut names = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    names.find_map(|name| outcome.findings.remarks.withheld.iter().copied().find(|metric| *metric == name))
+}
+
 fn format_extent(extent: Extent) -> String {
     match extent {
         Extent { low, .. } if extent.is_exact() => low.to_string(),

@@ -20,10 +20,17 @@ const CHECKS_NAMED_MAX: usize = 3;
 const BYTES_UNIT: &str = "B";
 
 /// A protocol with its custom policies, which declare metrics too.
+#[derive(Clone)]
 struct ProtocolVariant<'e> {
     first_point: &'e Point,
     name: String,
     metrics: Vec<Metric>,
+}
+
+/// Protocols that the report shows side by side, and the metrics by which it compares them.
+struct View<'e> {
+    variants: Vec<ProtocolVariant<'e>>,
+    metrics: OrderedSet<String>,
 }
 
 pub(super) fn fairness_notes(experiment: &Experiment, runs: &[FinishedRun]) -> Vec<About> {
@@ -44,14 +51,24 @@ pub(super) fn fairness_notes(experiment: &Experiment, runs: &[FinishedRun]) -> V
     if variants.len() < 2 {
         return safety;
     }
-    let compared = compared_metrics(experiment);
+    let views = views(experiment, &variants, &variant_of_point);
+    let compared: OrderedSet<String> = views.iter().flat_map(|view| view.metrics.iter().cloned()).collect();
+    let of_views = |rows_of: &dyn Fn(&View<'_>) -> Vec<About>| {
+        let mut rows = Vec::new();
+        for row in views.iter().flat_map(rows_of) {
+            if !rows.contains(&row) {
+                rows.push(row);
+            }
+        }
+        rows
+    };
     [
         unjudged_check_rows(experiment, runs),
         metric_definition_warnings(experiment, &variants, &variant_of_point, &compared),
-        missing_metric_warnings(&variants, &compared),
+        of_views(&|view| missing_metric_warnings(&view.variants, &view.metrics)),
         workload_warnings(experiment),
         client_retry_note(experiment),
-        encoding_note(experiment, &variants, &compared),
+        of_views(&|view| encoding_note(experiment, &view.variants, &view.metrics)),
         self_message_note(experiment, runs, &compared),
         safety,
     ]
@@ -66,6 +83,27 @@ impl ProtocolVariant<'_> {
     fn protocol(&self) -> &str {
         &self.first_point.scenario.protocol
     }
+}
+
+/// The view of all points, and one for each chart whose `only` leaves several protocols.
+fn views<'e>(
+    experiment: &Experiment,
+    variants: &[ProtocolVariant<'e>],
+    variant_of_point: &[usize],
+) -> Vec<View<'e>> {
+    let mut views = vec![View { variants: variants.to_vec(), metrics: compared_metrics(experiment) }];
+    for chart in charts::drawn(experiment).filter(|chart| !chart.only.is_empty()) {
+        let points = experiment.points.iter().zip(variant_of_point);
+        let shown: OrderedSet<usize> =
+            points.filter(|(point, _)| chart.selects(&point.labels)).map(|(_, variant)| *variant).collect();
+        if shown.len() > 1 {
+            views.push(View {
+                variants: shown.iter().map(|variant| variants[*variant].clone()).collect(),
+                metrics: chart.y.0.iter().flat_map(|y| metrics_in(y)).collect(),
+            });
+        }
+    }
+    views
 }
 
 /// The metrics by which the scenario's answer, comparisons and charts compare all points.

@@ -50,8 +50,7 @@ pub struct Judgement {
     /// The labels of the checks that pass without having counted a case.
     uncounted: Vec<String>,
     note: Option<String>,
-    is_strict: bool,
-    /// Whether the host machine lacked the time or the resources to finish the run.
+    /// Whether the host machine lacked the time or the resources to finish the run, or the run is invalid.
     is_stalled: bool,
 }
 
@@ -121,19 +120,13 @@ impl Experiment {
             uncounted: uncounted.map(|(_, check)| check.label.clone()).collect(),
             note,
             warnings: remarks.warnings.iter().cloned().collect(),
-            is_strict: self.is_strict(),
-            is_stalled: outcome.failure.as_ref().is_some_and(|failure| self.is_machine_failure(failure.owed)),
+            is_stalled: outcome.failure.as_ref().is_some_and(|failure| failure.owed.voids_verdict()),
         }
-    }
-
-    /// Whether a failure is the host machine's, such as a lack of time or of sockets. Such a failure says nothing about the protocol.
-    pub(super) fn is_machine_failure(&self, owed: RunGuarantee) -> bool {
-        owed == RunGuarantee::Machine
     }
 
     pub(super) fn judge_failure(&self, point: &Point, failure: &RunFailure) -> JudgedCheck {
         let RunFailure { owed, at, message } = failure.clone();
-        let outcome = match self.is_machine_failure(owed) {
+        let outcome = match owed.voids_verdict() {
             true => CheckOutcome::NotJudged(message),
             false => CheckOutcome::Violated(vec![RuleViolation { rule: point.checks.len(), at, message }]),
         };
@@ -142,14 +135,14 @@ impl Experiment {
 }
 
 impl Judgement {
-    /// Whether the run passes: it has ended, and violates no named check that must hold. In strict mode, it violates no other
-    /// safety check either. [`checks`](Self::checks) tells which ones were judged.
+    /// Whether the run passes: it has ended, and violates no check that must hold.
+    /// [`checks`](Self::checks) tells which ones were judged.
     #[must_use]
     pub fn holds(&self) -> bool {
         !self.is_stalled && !self.has_failed()
     }
 
-    /// Whether the host machine could not finish the run, and no check had failed by then.
+    /// Whether the host machine could not finish the run, and no check had failed by then, or the run is invalid.
     #[must_use]
     pub fn lacks_verdict(&self) -> bool {
         self.is_stalled && !self.has_failed()
@@ -170,9 +163,7 @@ impl Judgement {
     fn has_failed(&self) -> bool {
         let mut violated =
             self.checks.iter().filter(|check| matches!(check.outcome, CheckOutcome::Violated(_)));
-        violated.any(|check| {
-            check.role == CheckRole::Named || (self.is_strict && check.role == CheckRole::Unnamed)
-        })
+        violated.any(|check| check.role.must_hold())
     }
 }
 
@@ -231,7 +222,7 @@ pub(super) fn check_outcomes(
     run: &RunOutcome,
 ) -> Vec<Option<CheckOutcome>> {
     let Remarks { unjudged: reasons, unexercised, .. } = &run.findings.remarks;
-    let is_stalled = run.failure.as_ref().is_some_and(|failure| experiment.is_machine_failure(failure.owed));
+    let is_stalled = run.failure.as_ref().is_some_and(|failure| failure.owed.voids_verdict());
     let outcome = |index: usize, rule: &Rule| {
         let mut seen: Vec<RuleViolation> = run.broken.iter().filter(|it| it.rule == index).cloned().collect();
         let reason = match rule {
@@ -255,6 +246,16 @@ pub(super) fn check_outcomes(
                     seen.push(RuleViolation { rule: index, at: None, message });
                     None
                 }
+                // It is often the worst runs whose figures are withheld, so the other runs must not pass for them.
+                BoundOutcome::Undefined
+                    if point.checks[index].role == Some(CheckRole::Named)
+                        && let Some(metric) = bounds::withheld_metric(run, bound) =>
+                {
+                    let message =
+                        format!("{metric} has no value, for the reason that a warning of this run gives");
+                    seen.push(RuleViolation { rule: index, at: None, message });
+                    None
+                }
                 other => other.not_judged_reason(),
             },
         };
@@ -274,6 +275,7 @@ pub(super) fn check_outcomes(
 pub(super) fn failed_run_reason(owed: RunGuarantee) -> String {
     match owed {
         RunGuarantee::Machine => "Seedbed could not finish the run".into(),
+        RunGuarantee::ValidRun => "the run is invalid".into(),
         owed => format!("the run violates `{}`", owed.name()),
     }
 }

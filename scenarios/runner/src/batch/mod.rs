@@ -44,10 +44,10 @@ use self::runs::{FinishedRun, Runs, Shard};
 use self::timeline::Timeline;
 use crate::common::engine::Engine;
 use crate::common::monitor::{Fingerprint, FirstPart};
+use crate::common::remarks::remove_metrics;
 use crate::common::run_failure::{RunFailure, RunGuarantee};
 use crate::common::run_outcome::RunOutcome;
 use crate::execution::no_effect::{Part, Reason, Unused};
-use crate::execution::policy_meters::remove_metric;
 use crate::experiment::{Experiment, Point, charts};
 use crate::plan::metrics::{Column, NOT_EXERCISED, UNCOUNTED};
 use crate::registry::mixed::Mix;
@@ -79,7 +79,7 @@ pub struct Results {
     pub tally: Tally,
     /// For each check, the runs in which it held, was violated, or was not judged.
     pub verdicts: reports::Verdicts,
-    /// The runs that the machine has kept from ending. They count as one broken check, so that the experiment does not pass.
+    /// The runs that the machine has kept from ending, or that are invalid. They count as one broken check, so that the experiment does not pass.
     pub stalled_runs: usize,
 }
 
@@ -223,7 +223,7 @@ impl Repetitions {
         let mut fingerprints = Vec::new();
         while fingerprints.len() < Self::MAX {
             let (again, fingerprint) = supervise::repeat_run(&point.ready, seed, FirstPart::Alone);
-            if again.failure.is_some_and(|failure| failure.owed == RunGuarantee::Machine) {
+            if again.failure.is_some_and(|failure| failure.owed.voids_verdict()) {
                 return None;
             }
             fingerprints.push(fingerprint);
@@ -311,7 +311,7 @@ fn finish_judged(
     let point = &experiment.points[job.point];
     for name in &experiment.replaced_metrics {
         if point.ready.policies().metrics().all(|metric| metric.name != *name) {
-            remove_metric(&mut outcome.findings, name);
+            remove_metrics(&mut outcome.findings, |it| it == *name);
         }
     }
     let mut outcomes = judgement::check_outcomes(experiment, point, &outcome);
@@ -385,7 +385,7 @@ impl Experiment {
         let tables = reports::Experiment {
             columns: tables::keys(self),
             runs: vec![run],
-            bars: timeline.bars(outcome, ROWS_MAX),
+            bars: timeline.bars(outcome, &*point.ready, ROWS_MAX),
             bar_nodes: timeline.bar_nodes(outcome, ROWS_ALL_MAX),
             faults: timeline.faults(outcome),
             ..reports::Experiment::default()
@@ -411,7 +411,7 @@ fn row(experiment: &Experiment, job: Job, mut outcome: RunOutcome) -> FinishedRu
         samples,
         thinned,
         spans: timeline.spans(&outcome),
-        bars: timeline.bars(&outcome, bars_max.min(ROWS_MAX)),
+        bars: timeline.bars(&outcome, &*point.ready, bars_max.min(ROWS_MAX)),
         bar_nodes: timeline.bar_nodes(&outcome, bars_max),
         series: timeline.series(&outcome, kept),
         faults: timeline.faults(&outcome),

@@ -336,8 +336,8 @@ impl RunConversion<'_> {
         const NOT_RECORDED: &str = "the report needs data that were not recorded";
         let Self { experiment, job, old, new, .. } = *self;
         let (before, now) = (&old.points[run.run.point as usize], &new.points[job.point]);
-        if matches!(run.failed, Some(RunGuarantee::Machine | RunGuarantee::NoHang)) {
-            return Err("a run had not ended in time".into());
+        if matches!(run.failed, Some(RunGuarantee::Machine | RunGuarantee::NoHang | RunGuarantee::ValidRun)) {
+            return Err("a run had not ended in time, or was invalid".into());
         }
         let wanted = RetentionNeeds::of(experiment, job);
         let mut recorded = run.recorded.take().filter(|it| it.satisfies(wanted)).ok_or(NOT_RECORDED)?;

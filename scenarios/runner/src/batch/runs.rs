@@ -131,8 +131,8 @@ impl Runs {
     }
 
     /// Drops the runs that the host machine could not finish, so that they count as missing.
-    pub fn forget_stalled(&mut self, experiment: &Experiment) {
-        self.0.retain(|_, run| !run.is_stalled(experiment));
+    pub fn forget_stalled(&mut self) {
+        self.0.retain(|_, run| !run.is_stalled());
     }
 
     /// Builds the experiment's result tables and verdict tables from these runs.
@@ -204,7 +204,9 @@ impl Runs {
             let lists = |column: &str, label: &str| {
                 places.get(column).is_some_and(|place| is_listed(&run.values[*place], label))
             };
-            let stall = Some(RunGuarantee::Machine).filter(|owed| lists(not_judged, owed.name()));
+            let stall = RunGuarantee::ALL
+                .into_iter()
+                .find(|owed| owed.voids_verdict() && lists(not_judged, owed.name()));
             let failed = run.violated.iter().find_map(|name| RunGuarantee::named(name)).or(stall);
             let held = |check: &NamedCheck| {
                 let is_violated = match check.role? {
@@ -312,10 +314,10 @@ impl FinishedRun {
         self.run.seed
     }
 
-    /// Whether the host machine lacked the time or the resources to finish the run.
+    /// Whether the host machine lacked the time or the resources to finish the run, or the run is invalid.
     #[must_use]
-    pub fn is_stalled(&self, experiment: &Experiment) -> bool {
-        self.failed.is_some_and(|owed| experiment.is_machine_failure(owed))
+    pub fn is_stalled(&self) -> bool {
+        self.failed.is_some_and(RunGuarantee::voids_verdict)
     }
 
     fn trim_to_limits(&mut self, experiment: &Experiment) {

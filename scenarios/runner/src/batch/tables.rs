@@ -3,6 +3,7 @@
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_reports::checks::inapplicable_row;
 use seedbed_reports::latex::label_prefix_row;
+use seedbed_reports::model_notes::named_number;
 use seedbed_reports::model_notes::{advice_on_open_work, model_note};
 use seedbed_reports::preview::ALL_RUNS;
 use seedbed_reports::reproduce::folder_commands;
@@ -31,8 +32,8 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> R
     verdicts::fill_check_columns(experiment, &mut rows);
     drop_no_match_warnings_if_ever_matched(experiment, &mut rows);
     let verdicts = verdicts::count_verdicts(experiment, &rows);
-    let strict_failure = verdicts::strict_failure(experiment, &rows, &verdicts);
-    let stalled_runs = rows.iter().filter(|row| row.is_stalled(experiment)).count();
+    let unjudged = verdicts::failure_of_unjudged_checks(experiment, &rows, &verdicts);
+    let stalled_runs = rows.iter().filter(|row| row.is_stalled()).count();
     let mut tables = reports::Experiment {
         about: about(experiment),
         parameters: protocols(experiment).iter().flat_map(|name| parameter_rows(experiment, name)).collect(),
@@ -74,12 +75,13 @@ pub(super) fn assemble(experiment: &Experiment, mut rows: Vec<FinishedRun>) -> R
     expected(experiment, &mut tables);
     idle(experiment, &mut tables);
     overlay_graphs::add_overlay_rows(experiment, &mut tables);
-    if let Some(failure) = strict_failure {
+    if let Some(failure) = unjudged {
         tables.checks.push(failure.check);
         tables.violations.extend(failure.violations);
     }
-    tally.broken_checks =
-        tables.checks.iter().filter(|check| check.is_unexpected()).count() + usize::from(stalled_runs > 0);
+    let named = tables.checks.iter().filter(|check| check.is_unexpected());
+    let unnamed = verdicts.checks.iter().filter(|it| it.role == CheckRole::Unnamed && it.violated > 0);
+    tally.broken_checks = named.count() + unnamed.count() + usize::from(stalled_runs > 0);
     Results { tables, tally, verdicts, stalled_runs }
 }
 
@@ -117,8 +119,7 @@ pub(super) fn gantt(experiment: &Experiment) -> reports::Chart {
 /// How often each named check held and was violated, over all points.
 fn checks(experiment: &Experiment, rows: &[FinishedRun], verdicts: &Verdicts) -> Vec<reports::Check> {
     let mut failures: OrderedMap<RunGuarantee, u64> = OrderedMap::new();
-    for owed in rows.iter().filter_map(|row| row.failed).filter(|owed| !experiment.is_machine_failure(*owed))
-    {
+    for owed in rows.iter().filter_map(|row| row.failed).filter(|owed| !owed.voids_verdict()) {
         *failures.entry(owed).or_default() += 1;
     }
     let checks = verdicts.checks.iter().cloned().filter_map(|verdict| {
@@ -435,6 +436,7 @@ fn about(experiment: &Experiment) -> Vec<reports::About> {
         .then(|| format!("{name} replay {COPY} --seed {}{axes} --log -", seeds.start));
     rows.extend(folder_commands(format!("{name} run {COPY}"), one_run));
     rows.extend(preview::preview_rows(experiment, &path).into_iter().flatten());
+    rows.extend(experiment.scenario().numbers.iter().map(|(name, figure)| named_number(name, figure)));
     rows.extend(label_prefix_row(&experiment.scenario().label_prefix));
     rows.extend(inapplicable_row(&experiment.inapplicable_checks));
     // These change no figure.

@@ -1,5 +1,7 @@
 //! What the nodes of one run were and which faults lasted when, for timelines.
 
+use std::cell::LazyCell;
+
 use std::collections::BTreeSet;
 
 use seedbed_contract::ordered::OrderedMap;
@@ -10,6 +12,7 @@ use seedbed_sort::ColdSort;
 
 use super::{seconds, thinning};
 use crate::common::run_outcome::RunOutcome;
+use crate::execution::ready::Ready;
 use crate::experiment::server_figures::shown_series_name;
 use crate::scenario::Cluster;
 
@@ -60,7 +63,8 @@ impl Timeline<'_> {
     }
 
     /// What ran where: as much as there is room for.
-    pub(super) fn bars(&self, outcome: &RunOutcome, bars_max: usize) -> Vec<reports::Bar> {
+    pub(super) fn bars(&self, outcome: &RunOutcome, ready: &dyn Ready, bars_max: usize) -> Vec<reports::Bar> {
+        let names = LazyCell::new(|| ready.names_of_bar_groups());
         let bars = outcome.findings.bars.iter().take(bars_max);
         bars.map(|bar| reports::Bar {
             point: self.point,
@@ -70,7 +74,7 @@ impl Timeline<'_> {
             from_s: seconds(bar.from),
             to_s: seconds(bar.to),
             label: bar.label.clone(),
-            group: bar.group.clone(),
+            group: names.get(&bar.group).unwrap_or(&bar.group).clone(),
             end: ending(bar.end),
         })
         .collect()

@@ -1,4 +1,4 @@
-//! Aggregates the outcomes of each check over all runs, and derives the warnings and the failures of strict mode.
+//! Aggregates the outcomes of each check over all runs, and derives the warnings, and the failures of checks that no run has judged.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::ready::LINEARIZABLE;
@@ -19,6 +19,7 @@ use crate::scenario::Rule;
 const LISTED_RUNS_MAX: usize = 1_000;
 const WARNINGS_MAX: usize = 50;
 const STRICT_CHECK: &str = "strict";
+const JUDGED_CHECK: &str = "judged";
 const NOT_EXERCISED_REASON: &str =
     "nothing happened that could have violated it. Add a workload, or raise `run.duration`";
 
@@ -56,10 +57,7 @@ impl FinishedRun {
             }
             CheckOutcome::Violated(seen) => {
                 let rows = seen.into_iter().map(|seen| row(seen.at.map(seconds), seen.message));
-                if role == CheckRole::Unnamed {
-                    self.verdicts
-                        .extend(rows.take(1).map(|row| RunVerdict::new(role, RunResult::Violated, row)));
-                } else if role == CheckRole::Named {
+                if role.must_hold() {
                     self.violations.extend(rows);
                     self.run.verdict = reports::Verdict::Violated;
                     if !self.run.violated.contains(&label) {
@@ -73,7 +71,7 @@ impl FinishedRun {
     /// Removes the rows of a check that is judged again.
     pub(super) fn remove_check_rows(&mut self, label: &str, role: CheckRole) {
         self.verdicts.retain(|row| row.check != label || row.role != role);
-        if role == CheckRole::Named {
+        if role.must_hold() {
             self.run.violated.retain(|violated| violated != label);
             self.violations.retain(|violation| violation.check != label);
         }
@@ -98,8 +96,12 @@ pub(super) fn fill_check_columns(experiment: &Experiment, runs: &mut [FinishedRu
                 _ => {}
             }
         }
-        not_judged
-            .extend(run.failed.filter(|owed| experiment.is_machine_failure(*owed)).map(|owed| owed.name()));
+        if let Some(owed) = run.failed.filter(|owed| owed.voids_verdict()) {
+            not_judged.push(owed.name());
+            if run.run.violated.is_empty() {
+                run.run.verdict = reports::Verdict::NotJudged;
+            }
+        }
         not_judged_column.set_checks(run, &not_judged);
         also_violated_column.set_checks(run, &also_violated);
     }
@@ -139,13 +141,8 @@ pub(crate) fn count_verdicts(experiment: &Experiment, runs: &[FinishedRun]) -> V
             row.not_judged += 1;
             row.reason.clone_from(&unchecked.reason);
         }
-        if let Some(owed) = run.failed.filter(|owed| experiment.is_machine_failure(*owed)) {
-            let row = verdict_row(
-                &mut verdicts,
-                owed.name(),
-                CheckRole::Named,
-                "the machine has the time and the resources to finish the run",
-            );
+        if let Some(owed) = run.failed.filter(|owed| owed.voids_verdict()) {
+            let row = verdict_row(&mut verdicts, owed.name(), CheckRole::Named, owed.about());
             row.not_judged += 1;
             row.held = runs.len() as u64 - row.not_judged;
         }
@@ -216,7 +213,7 @@ fn checks_to_warn_of<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> Or
 /// A note for the user if the experiment is a saved finding, and none of its runs shows the bug.
 #[must_use]
 pub fn unreproduced_bug_note(experiment: &Experiment, runs: &Runs) -> Option<String> {
-    if runs.iter().any(|run| run.is_stalled(experiment)) {
+    if runs.iter().any(|run| run.is_stalled()) {
         return None;
     }
     experiment.note_on_finding(runs.iter().flat_map(|run| {
@@ -226,7 +223,7 @@ pub fn unreproduced_bug_note(experiment: &Experiment, runs: &Runs) -> Option<Str
     }))
 }
 
-/// The warnings of unnamed checks that are violated, of checks that were not judged, and of the runs themselves.
+/// The warnings of checks that were not judged, and of the runs themselves.
 pub(crate) fn verdict_warnings(
     experiment: &Experiment,
     runs: &[FinishedRun],
@@ -240,13 +237,6 @@ pub(crate) fn verdict_warnings(
     // Checks that were not judged for one reason share a warning.
     let mut unjudged: OrderedMap<String, Vec<String>> = OrderedMap::new();
     for check in verdicts.checks.iter().filter(|check| check.role != CheckRole::Unchecked) {
-        if check.role == CheckRole::Unnamed && check.violated > 0 && !experiment.is_strict() {
-            warnings.push(format!(
-                "the safety check `{}` is violated in {}. The scenario does not name it, so only `strict = true` fails on that",
-                check.check,
-                share(check.violated, check)
-            ));
-        }
         let is_broken_as_expected = check.role == CheckRole::Expected && check.violated > 0;
         if check.not_judged > 0 && checks_to_warn_of.contains(check.check.as_str()) && !is_broken_as_expected
         {
@@ -262,42 +252,44 @@ pub(crate) fn verdict_warnings(
     warnings
 }
 
-/// A synthetic check whose violations are the failures that count only in strict mode.
-pub(super) struct StrictFailure {
+/// A synthetic check whose violations are the checks that no run has judged.
+pub(super) struct UnjudgedChecks {
     pub(crate) check: reports::Check,
     pub(super) violations: Vec<reports::Violation>,
 }
 
-pub(super) fn strict_failure(
+/// The failure of an experiment in which no run has judged a check of `[[check]]`. In strict mode, that also covers the protocol's
+/// checks of a scenario without `[[check]]`, and an experiment that has judged nothing at all.
+pub(super) fn failure_of_unjudged_checks(
     experiment: &Experiment,
     runs: &[FinishedRun],
     verdicts: &Verdicts,
-) -> Option<StrictFailure> {
-    if !experiment.is_strict() {
-        return None;
-    }
+) -> Option<UnjudgedChecks> {
+    let is_strict = experiment.is_strict();
+    let name = if is_strict { STRICT_CHECK } else { JUDGED_CHECK };
     let is_judged = |check: &CheckVerdict| check.held + check.violated > 0;
     // A feature that the scenario does not use is no failure, unless it has tested nothing at all.
     let is_any_judged = verdicts.checks.iter().any(is_judged);
     let is_never_judged = |check: &&CheckVerdict| {
         let is_asked = check.role == CheckRole::Named && check.not_judged > 0;
-        !is_judged(check) && (is_asked || !is_any_judged && check.not_exercised > 0)
+        let has_tested_nothing = !is_any_judged && check.not_exercised > 0;
+        !is_judged(check)
+            && if is_strict { is_asked || has_tested_nothing } else { is_asked && !check.implied }
     };
     let never_judged: OrderedSet<&str> =
         verdicts.checks.iter().filter(is_never_judged).map(|it| it.check.as_str()).collect();
     let mut violations = Vec::new();
     let mut reported = OrderedSet::new();
     let mut violated = 0;
-    for run in runs {
+    // A run without a proper end has a failure of its own.
+    for run in runs.iter().filter(|run| run.failed.is_none()) {
         let reports::Run { point, seed, .. } = run.run;
         let place = &experiment.points[point as usize];
         let mut fails = false;
         for (check, held) in place.checks.iter().zip(&run.held) {
             let label = check.label.as_str();
             let what = match check.role {
-                Some(CheckRole::Unnamed) if *held == Some(false) => "is violated",
-                // A run without a proper end has a failure of its own.
-                _ if run.failed.is_some() || !never_judged.contains(label) => continue,
+                _ if !never_judged.contains(label) => continue,
                 Some(_) if !is_any_judged && !check.is_written() => {
                     "was judged in no run, nor was any other check"
                 }
@@ -312,10 +304,10 @@ pub(super) fn strict_failure(
                     row.map(|row| row.message.as_str()).or(is_unexercised.then_some(NOT_EXERCISED_REASON));
                 let why = why.map_or_else(String::new, |why| format!(": {why}"));
                 violations.push(reports::Violation {
-                    check: STRICT_CHECK.into(),
+                    check: name.into(),
                     point,
                     seed,
-                    at_s: row.and_then(|row| row.at_s),
+                    at_s: None,
                     message: format!("`{label}` {what}{why}"),
                     command: replay_command(experiment, place, seed),
                 });
@@ -323,8 +315,7 @@ pub(super) fn strict_failure(
         }
         violated += u64::from(fails);
     }
-    let about = "no unnamed safety check is violated, and some run has judged each named check".into();
-    let check =
-        reports::Check { name: STRICT_CHECK.into(), about, holds: runs.len() as u64 - violated, violated };
-    (violated > 0).then_some(StrictFailure { check, violations })
+    let about = "some run has judged each named check".into();
+    let check = reports::Check { name: name.into(), about, holds: runs.len() as u64 - violated, violated };
+    (violated > 0).then_some(UnjudgedChecks { check, violations })
 }

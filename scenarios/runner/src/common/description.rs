@@ -135,6 +135,11 @@ pub trait Description<P: Subject>: Send + Sync {
     fn client_nodes(&self) -> Vec<NodeId> {
         Vec::new()
     }
+    /// Why runs are invalid, if the state that all nodes share has changed since the first call. This serves the real engine and
+    /// `explore`, which do not call [`around_run`](Self::around_run).
+    fn change_of_shared_state(&self) -> Option<String> {
+        None
+    }
     /// Must call `run` once, on this thread. That is one simulated run, from the making of its world to its end. `seed` returns
     /// the seed of its nodes.
     fn around_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {

@@ -67,6 +67,27 @@ pub fn warn_of_overload(findings: &mut Findings, text: String) {
     warn_of_results(findings, text);
 }
 
+/// Removes all values of the metrics whose names match.
+pub(crate) fn remove_metrics(findings: &mut Findings, matches: impl Fn(&str) -> bool) {
+    findings.numbers.retain(|name, _| !matches(name));
+    findings.ratios.retain(|name, _| !matches(name));
+    findings.words.retain(|name, _| !matches(name));
+    findings.samples.retain(|name, _| !matches(name));
+    findings.unfinished.retain(|name, _| !matches(name));
+    findings.series.retain(|name, _| !matches(name));
+}
+
+/// Carries out [`Findings::withhold`], once the run has recorded everything. `declared` are the protocol's metrics, which are no parts.
+pub(crate) fn remove_withheld_metrics(findings: &mut Findings, declared: &[seedbed_contract::Metric]) {
+    for metric in findings.remarks.withheld.clone() {
+        let is_part = |name: &str| {
+            name.strip_suffix(metric).is_some_and(|rest| rest.ends_with('_'))
+                && declared.iter().all(|it| it.name != name)
+        };
+        remove_metrics(findings, |name| name == metric || is_part(name));
+    }
+}
+
 /// The checks and conditions of which a run cannot say that they have held, without the violated ones. See [`Remarks`].
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub(crate) struct Gaps {

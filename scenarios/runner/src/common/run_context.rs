@@ -45,6 +45,8 @@ pub(crate) struct Unlogged {
 #[derive(Debug, Default)]
 pub(crate) struct RunOutput {
     pub(crate) warnings: OrderedSet<String>,
+    /// Why the run is invalid, if it is.
+    pub(crate) invalidity: Option<String>,
     /// What a program has printed before its failure has ended the run. Such a step leaves no state from which to read it.
     pub(crate) last_output: Vec<String>,
     /// For each violated check of a history, what is wrong, without the operations that show it.
@@ -87,6 +89,7 @@ impl Drop for ContextGuard {
     fn drop(&mut self) {
         let Some(RunContext { output, .. }) = CONTEXT.replace(self.outer.take()) else { return };
         output.warnings.into_iter().for_each(warn);
+        output.invalidity.into_iter().for_each(invalidate);
         with(|outer| {
             outer.output.last_output.extend(output.last_output);
             outer.output.anomalies.extend(output.anomalies);
@@ -121,6 +124,11 @@ pub fn warn(text: impl Into<String>) {
             context.output.warnings.insert(text);
         }
     });
+}
+
+/// Takes the verdict and the figures from the simulated run on this thread. The first reason counts.
+pub fn invalidate(reason: String) {
+    with(|context| _ = context.output.invalidity.get_or_insert(reason));
 }
 
 /// Keeps the output of a program. Call this just before its step ends the run.

@@ -35,11 +35,19 @@ pub enum RunGuarantee {
     NoHang,
     /// The same scenario and seed come to the same digest.
     Deterministic,
+    /// The nodes share no state, so the run can show something of the protocol.
+    ValidRun,
 }
 
 impl RunGuarantee {
-    const ALL: [Self; 5] =
-        [Self::NoPanic, Self::BoundedRun, Self::Machine, Self::NoHang, Self::Deterministic];
+    pub(crate) const ALL: [Self; 6] =
+        [Self::NoPanic, Self::BoundedRun, Self::Machine, Self::NoHang, Self::Deterministic, Self::ValidRun];
+
+    /// Whether a run that breaks it says nothing about the protocol, and so has no verdict.
+    #[must_use]
+    pub const fn voids_verdict(self) -> bool {
+        matches!(self, Self::Machine | Self::ValidRun)
+    }
 
     /// The one that reports call so.
     #[must_use]
@@ -56,6 +64,7 @@ impl RunGuarantee {
             Self::Machine => "machine",
             Self::NoHang => "no-hang",
             Self::Deterministic => "deterministic",
+            Self::ValidRun => "valid-run",
         }
     }
 
@@ -70,6 +79,7 @@ impl RunGuarantee {
             }
             Self::NoHang => "every step of a node returns within seconds",
             Self::Deterministic => "the same scenario and seed give the same digest when a run is repeated",
+            Self::ValidRun => "nodes and policies share no state, and keep none outside of themselves",
         }
     }
 }

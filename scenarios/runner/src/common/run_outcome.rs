@@ -4,7 +4,7 @@ use seedbed_contract::{Findings, Time};
 use seedbed_reports::requests::RequestTables;
 use seedbed_sim::fault::Timed;
 
-use super::run_failure::RunFailure;
+use super::run_failure::{RunFailure, RunGuarantee};
 
 /// What one run came to.
 #[derive(Clone, Debug, Default)]
@@ -25,6 +25,14 @@ pub struct RunOutcome {
     pub end: Time,
     /// Why it came to no proper end, if it did not.
     pub failure: Option<RunFailure>,
+}
+
+impl RunOutcome {
+    /// What is left of a run that is invalid for this reason: no figure and no violation, because they are not the protocol's.
+    pub(crate) fn invalid(reason: String) -> Self {
+        let failure = RunFailure { owed: RunGuarantee::ValidRun, at: None, message: reason };
+        Self { failure: Some(failure), ..Self::default() }
+    }
 }
 
 /// A rule that did not hold.

@@ -1,9 +1,11 @@
 //! Branches of a run. Each branch is a clone of the run, so the time before the branching point is simulated only once.
 
-use seedbed_contract::{Duration, Findings, Subject, Time};
+use seedbed_contract::{Duration, Findings, NodeId, Subject, Time};
+use seedbed_sim::fault::Action;
+use seedbed_sim::network::Disturbance;
 
 use super::run::Run;
-use super::trial::BranchEnd;
+use super::trial::{Aftermath, BranchEnd};
 use crate::common::panics::caught;
 use crate::common::remarks::Gaps;
 use crate::common::run_context::{RunContext, warn};
@@ -14,6 +16,9 @@ use crate::scenario::{CrashSpec, Rule};
 pub(crate) const CLONE_DIVERGES_ERROR: &str = "a copy of a node does not behave like the node, so this command would give wrong answers. \
     Perhaps `clone` shares the state, as with `Arc<Mutex<_>>`. For code that cannot be cloned, implement `seedbed::Library` instead \
     of `Protocol`";
+
+/// The number of the cut that makes a node deaf. No generator of faults uses it.
+const DEAFNESS: u64 = u64::MAX;
 
 impl Plan {
     /// Whether a safety property is violated among the first `rules` rules of the plan.
@@ -34,17 +39,24 @@ impl<P: Subject> Run<'_, P> {
         }
     }
 
-    /// Runs until the time of the crash. Returns the result of a clone that suffers the crash and heals at most `length` later.
-    pub(super) fn branch_at_crash(&mut self, crash: &CrashSpec, length: Duration) -> BranchEnd {
+    /// Runs until the time of the crash. Returns the result of a clone that suffers the crash and its aftermath.
+    pub(super) fn branch_at_crash(&mut self, crash: &CrashSpec, aftermath: Aftermath) -> BranchEnd {
         self.until(Time::ZERO + crash.at, &mut None);
         let mut branch = self.clone();
-        branch.duration = self.duration.min(crash.at + length);
+        branch.duration = self.duration.min(crash.at + aftermath.length);
         if branch.duration < self.duration
             && let Some(clients) = &mut branch.observer.clients
         {
             clients.stop(branch.duration);
         }
-        branch.world.crash_at(crash.point());
+        let point = crash.point();
+        branch.world.crash_at(point);
+        if aftermath.is_deaf {
+            let from =
+                (0..self.prepared.plan.setup.nodes).map(NodeId).filter(|node| *node != point.node).collect();
+            let cut = Action::Disturb { number: DEAFNESS, from, to: vec![point.node], how: Disturbance::Cut };
+            branch.world.act_at(Time::ZERO + Aftermath::deaf_from(crash), cut);
+        }
         with_isolated_context(|| branch.finish_branch())
     }
 

@@ -6,7 +6,6 @@ use seedbed_contract::{CommandId, Duration, Findings, Subject, Time, View};
 use seedbed_sort::ColdSort;
 
 use super::probes::Probes;
-use crate::common::remarks::warn_of_results;
 use crate::common::run_outcome::RuleViolation;
 use crate::plan::Plan;
 use crate::plan::checks::Origin;
@@ -23,7 +22,7 @@ pub struct Conditions<'a> {
     /// The liveness conditions that have not held yet: the rule's index, the condition, and how long after healing it may take.
     eventually: Vec<(usize, &'a str, Duration)>,
     staying: Vec<StaysCondition<'a>>,
-    /// The conditions of `eventually` that give a warning if they are false at the end of the run, each with its rule's index.
+    /// The conditions of `eventually` that must also be true at the end of the run, each with its rule's index.
     checked_at_end: Vec<(usize, &'a str)>,
     /// The time after the healing from which `checked_at_end` conditions need to be true only once. `None` unless they may flicker.
     flicker_window_start: Option<Duration>,
@@ -31,6 +30,8 @@ pub struct Conditions<'a> {
     /// The built-in checks' explanations for the conditions that have not become true, by the index of the rule.
     reasons: Vec<(usize, String)>,
     violations: Vec<RuleViolation>,
+    /// Those of `checked_at_end` that were true once, and are false at the end.
+    reverted: Vec<RuleViolation>,
 }
 
 /// A condition that must be true from some time after the healing to the end of the run.
@@ -86,6 +87,7 @@ impl<'a> Conditions<'a> {
             healed_at: None,
             reasons: Vec::new(),
             violations: Vec::new(),
+            reverted: Vec::new(),
         };
         for (index, rule) in plan.rules.iter().enumerate() {
             match rule {
@@ -201,20 +203,20 @@ impl<'a> Conditions<'a> {
                 self.reasons.push((*rule, why));
             }
         }
-        self.warn_if_reverted(probe, view, findings);
+        self.note_reverted(probe, view, findings);
     }
 
-    /// Warns of `checked_at_end` conditions that held once but are false at the end. Holding once may be an accident: at the healing,
+    /// Finds the `checked_at_end` conditions that held once but are false at the end. Holding once may be an accident: at the healing,
     /// say, before a second leader is back.
-    fn warn_if_reverted<P: Subject>(&self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
+    fn note_reverted<P: Subject>(&mut self, probe: &Probes<P>, view: &dyn View<P>, findings: &mut Findings) {
         for &(rule, name) in &self.checked_at_end {
             let has_held = self.eventually.iter().all(|(open, ..)| *open != rule);
             if has_held && !probe.holds(name, view) && probe.unjudged_reason(name, view).is_none() {
-                let text = format!(
-                    "`{name}` is false at the end of the run. `eventually` holds, because it was true once. To demand that it stays \
-                     true, add `stays = true` to the check"
-                );
-                warn_of_results(findings, text);
+                let why =
+                    probe.why_false(name, view, findings).map_or_else(String::new, |why| format!(": {why}"));
+                let message =
+                    format!("{name} was true after healing, but is false at the end of the run{why}");
+                self.reverted.push(RuleViolation { rule, at: Some(view.now()), message });
             }
         }
     }
@@ -236,6 +238,7 @@ impl<'a> Conditions<'a> {
         let mut violations = self.violations;
         violations.extend(self.staying.into_iter().filter_map(|staying| staying.violation));
         if let Some(healed) = self.healed_at.filter(|_| is_over) {
+            violations.extend(self.reverted);
             violations.extend(self.eventually.into_iter().map(|(rule, name, within)| {
                 let reason = self.reasons.iter().find(|(other, _)| *other == rule);
                 let reason = reason.map_or_else(String::new, |(_, why)| format!(": {why}"));

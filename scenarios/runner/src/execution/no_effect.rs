@@ -113,7 +113,8 @@ impl Plan {
             add(Part::Network, Reason::NotUsed);
         }
         if let Some(usage) = evidence.usage {
-            if self.setup.disk != DiskModel::default() && !usage.has_used_disk() {
+            if self.parts.describes_disk && self.setup.disk != DiskModel::default() && !usage.has_used_disk()
+            {
                 add(Part::Disk, Reason::NotUsed);
             }
             if self.parts.describes_cores && !usage.has_used_cpu() {

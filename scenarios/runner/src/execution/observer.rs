@@ -29,7 +29,7 @@ use super::ready::Ready;
 use super::request_log::RequestLog;
 use super::state_growth::GrowthChecker;
 use crate::common::monitor::{Monitor, RequestDetail};
-use crate::common::remarks::{add_warning, warn_of_results};
+use crate::common::remarks::{add_warning, remove_withheld_metrics, warn_of_results};
 use crate::common::run_context::take_raw_folder;
 use crate::common::run_outcome::RunOutcome;
 use crate::plan::checks::BOUNDED_STATE;
@@ -269,6 +269,7 @@ impl<P: Subject> Observer<P> {
             findings: &mut findings,
         };
         let failure = workload.finish(end, open_commands(metrics), cx);
+        remove_withheld_metrics(&mut findings, metrics);
         RunOutcome { findings, requests, end, failure, ..RunOutcome::default() }
     }
 

@@ -7,7 +7,7 @@ use seedbed_contract::policy::end::end_hooks;
 use seedbed_contract::policy::{Identity, MeterReader, Policies};
 use seedbed_contract::{Declared, Findings, Keys, NodeId, Subject, View};
 
-use crate::common::remarks::warn_of_omission;
+use crate::common::remarks::{remove_metrics, warn_of_omission};
 
 #[derive(Clone)]
 pub(super) struct PolicyMeters {
@@ -15,6 +15,8 @@ pub(super) struct PolicyMeters {
     pub(super) reader: MeterReader,
     /// For each kind of policy whose meter some node has shown, whether any node has asked the policy for a decision.
     has_decided: BTreeMap<&'static str, bool>,
+    /// Whether the run has ended while all nodes with some policy were down.
+    has_missed_end_hook: bool,
     replacement: Option<ReplacementMetrics>,
 }
 
@@ -30,14 +32,6 @@ pub(crate) fn replaced_metrics<P: Subject>(policies: &Policies) -> Vec<&'static 
     let mut names = P::replaceable_metrics();
     names.retain(|name| policies.metrics().any(|metric| metric.name == *name));
     names
-}
-
-pub(crate) fn remove_metric(findings: &mut Findings, name: &str) {
-    findings.numbers.remove(name);
-    findings.ratios.remove(name);
-    findings.samples.remove(name);
-    findings.unfinished.remove(name);
-    findings.series.remove(name);
 }
 
 impl PolicyMeters {
@@ -63,6 +57,7 @@ impl PolicyMeters {
             policies,
             reader: MeterReader::default(),
             has_decided: BTreeMap::new(),
+            has_missed_end_hook: false,
             replacement,
         }))
     }
@@ -88,6 +83,7 @@ impl PolicyMeters {
                 "at least one run ended while no node with the {kind} policy was up, so its `on_end` was not called"
             );
             warn_of_omission(findings, warning);
+            self.has_missed_end_hook = true;
         }
         let findings = self.replacement.as_mut().map_or(findings, |it| &mut it.findings);
         P::end_policies(view, &mut end_hooks(keys, view.now(), findings));
@@ -96,7 +92,7 @@ impl PolicyMeters {
     /// Overwrites the replaced metrics with the policies' values. The probe must have ended.
     pub(super) fn replace_metrics(&self, findings: &mut Findings) {
         let Some(ReplacementMetrics { names, findings: own }) = self.replacement.clone() else { return };
-        names.iter().for_each(|name| remove_metric(findings, name));
+        remove_metrics(findings, |name| names.contains(&name));
         findings.declared = own.declared;
         findings.numbers.extend(own.numbers);
         findings.samples.extend(own.samples);
@@ -109,8 +105,9 @@ impl PolicyMeters {
 
     pub(super) fn finish(&self, findings: &mut Findings) {
         self.replace_metrics(findings);
-        // A total to which nothing was added is 0. An empty cell would leave the run out of the mean.
-        for total in self.policies.metrics().filter(|metric| metric.is_total) {
+        // A total to which nothing was added is 0. An empty cell would leave the run out of the mean. But without the hook, a total that only
+        // the hook feeds is unknown.
+        for total in self.policies.metrics().filter(|metric| metric.is_total && !self.has_missed_end_hook) {
             findings.add(total.name, 0.0);
         }
     }

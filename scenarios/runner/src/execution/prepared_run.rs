@@ -241,6 +241,10 @@ impl<P: Subject> PreparedRun<P> {
         self.description.around_run(&seed_of_nodes, &mut || examined = run.take().map(|run| run()));
         let mut examined = examined.expect("`around_run` does the run once");
         examined.details.output = context.finish();
+        if let Some(reason) = examined.details.output.invalidity.take() {
+            // Without its branches and copies, each of them is repeated as a whole run, which then shows the same.
+            return RunOutcome::invalid(reason).into();
+        }
         examined.outcome.findings.remarks.warnings.extend(examined.details.output.warnings.clone());
         examined.outcome.digest.take_if(|_| !self.nature().repeats());
         examined
@@ -274,8 +278,8 @@ impl<P: Subject> PreparedRun<P> {
             run.start(&mut watch);
             match trial.map_or(&Branches::None, |trial| &trial.branches) {
                 Branches::None => {}
-                Branches::Crashes { crashes, length } => {
-                    return branches.extend(crashes.iter().map(|it| run.branch_at_crash(it, *length)));
+                Branches::Crashes { crashes, aftermath } => {
+                    return branches.extend(crashes.iter().map(|it| run.branch_at_crash(it, *aftermath)));
                 }
                 Branches::Copies(times) => copies.extend(times.iter().map(|at| run.clone_end_digest(*at))),
             }

@@ -1,5 +1,6 @@
 //! A prepared run without the type of its protocol. All later modules start runs through this trait.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -35,6 +36,14 @@ pub trait Ready: Send + Sync {
     fn run_watched(&self, seed: u64, options: Options<'_>, monitor: &Arc<Monitor>) -> RunOutcome;
     /// Runs the scenario on real sockets, disks and clocks.
     fn run_real(&self, seed: u64, scratch: &Scratch) -> RunOutcome;
+    /// See [`Description::change_of_shared_state`](crate::common::description::Description::change_of_shared_state).
+    fn change_of_shared_state(&self) -> Option<String> {
+        None
+    }
+    /// The names that the workloads give to groups of bars in a Gantt chart.
+    fn names_of_bar_groups(&self) -> BTreeMap<String, String> {
+        BTreeMap::new()
+    }
     /// The underlying [`PreparedRun`], and the [attachment](super::driver::Driver::attachment) of its real engine.
     #[doc(hidden)]
     fn for_real_engine(&self) -> Option<(&dyn std::any::Any, &dyn std::any::Any)> {
@@ -300,9 +309,22 @@ impl<P: Subject> Ready for PreparedRun<P> {
         ))
     }
 
+    fn change_of_shared_state(&self) -> Option<String> {
+        self.description.change_of_shared_state()
+    }
+
+    fn names_of_bar_groups(&self) -> BTreeMap<String, String> {
+        self.loads.iter().flat_map(P::declarations().names_of_bar_groups).collect()
+    }
+
     fn run_real(&self, seed: u64, scratch: &Scratch) -> RunOutcome {
         match &self.driver {
-            Some(driver) => driver.run(self, seed, scratch.path()),
+            Some(driver) => {
+                // The first call notes the state from before all runs.
+                self.change_of_shared_state();
+                let outcome = driver.run(self, seed, scratch.path());
+                self.change_of_shared_state().map_or(outcome, RunOutcome::invalid)
+            }
             None => {
                 let failure =
                     RunFailure { owed: RunGuarantee::BoundedRun, at: None, message: NO_REAL_ENGINE.into() };

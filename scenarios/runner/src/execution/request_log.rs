@@ -96,7 +96,9 @@ impl RequestLog {
 
 impl OutcomeCounts {
     fn count_failure(&mut self, outcome: RequestOutcome, reason: &str) {
-        let reason = &reason[..reason.floor_char_boundary(REASON_BYTES_MAX)];
+        let shortened = (reason.len() > REASON_BYTES_MAX)
+            .then(|| crate::common::text::cut(reason.into(), REASON_BYTES_MAX));
+        let reason = shortened.as_deref().unwrap_or(reason);
         if let Some(count) = self.failures.get_mut(reason) {
             *count += 1;
             return;

@@ -52,10 +52,26 @@ impl Trial {
 pub(crate) enum Branches {
     /// The trial is a single run, without clones.
     None,
-    /// One branch for each of these crashes, in the order of their times. A branch heals at most `length` after its crash.
-    Crashes { crashes: Vec<CrashSpec>, length: Duration },
+    /// One branch for each of these crashes, in the order of their times.
+    Crashes { crashes: Vec<CrashSpec>, aftermath: Aftermath },
     /// One unchanged clone at each of these times.
     Copies(Vec<Duration>),
+}
+
+/// What follows the crash of a branch.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+pub(crate) struct Aftermath {
+    /// The branch heals at most this long after its crash.
+    pub(crate) length: Duration,
+    /// Whether no message reaches the node until then. It then acts on what it has forgotten, before a peer can remind it.
+    pub(crate) is_deaf: bool,
+}
+
+impl Aftermath {
+    /// When the node becomes deaf: just after its crash, so that it still gets the input of that step.
+    pub(crate) fn deaf_from(crash: &CrashSpec) -> Duration {
+        crash.at + Duration::from_nanos(1)
+    }
 }
 
 /// The result of a trial.

@@ -64,6 +64,8 @@ fn parameter(points: &[Point], name: &str) -> Option<Vec<String>> {
     (!values.is_empty()).then_some(values)
 }
 
+const NUMBER_NAME_MAX: usize = 60;
+
 impl Names<'_> {
     pub(crate) fn chart(&mut self, chart: &ChartSpec) {
         let is_over_time = chart.is_over_time();
@@ -208,6 +210,26 @@ impl Names<'_> {
         });
         if let Err(problem) = checked {
             self.problems.push(Problem::new(part.span, problem));
+        }
+    }
+
+    /// Checks an entry of `[numbers]`. Its name becomes a part of a file's name, unchanged.
+    pub(crate) fn number(&mut self, name: &str, figure: &Spanned<String>) {
+        let is_word = |word: &str| {
+            !word.is_empty() && word.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
+        };
+        if name.len() > NUMBER_NAME_MAX || !name.split('-').all(is_word) {
+            let expected =
+                format!("up to {NUMBER_NAME_MAX} letters, digits and `_`, with single `-` between them");
+            self.problems
+                .push(Problem::new(figure.span, format!("`{name}` cannot name a number")).expected(expected));
+        } else if figure.contains(['{', '}']) {
+            self.problems.push(Problem::new(figure.span, "a number is one figure, without braces"));
+        } else {
+            self.answer(&Spanned {
+                span: figure.span,
+                value: AnswerSpec::plain(format!("{{{}}}", figure.value)),
+            });
         }
     }
 

@@ -15,6 +15,7 @@ use seedbed_sim::distribution::{Files, Reading};
 
 use super::fingerprint::OF_REPORT;
 use super::readings::Readings;
+use super::stored::RELEASE;
 use super::{Experiment, Request};
 use crate::format::Document;
 use crate::registry::scenario_files::Beside;
@@ -34,6 +35,8 @@ settings! {
         pub seeds: Option<String> = None;
         /// Whether `--quick` was set.
         pub quick: bool = false;
+        /// The release whose defaults the scenario has. Without it, they are those from before 0.3.0.
+        pub release: Option<String> = None;
         /// The files that the scenario names.
         pub files: Vec<CopiedFile> = Vec::new();
     }
@@ -199,8 +202,13 @@ pub(super) fn original(text: &str) -> &str {
 }
 
 /// The text of a scenario for a worker, which must read a copy as a copy. It gets the request and the files separately.
-pub(crate) fn for_workers(text: &str, is_copy: bool) -> String {
-    if is_copy { format!("{text}{MARK}") } else { text.into() }
+pub(crate) fn for_workers(text: &str, is_copy: bool, has_earlier_defaults: bool) -> String {
+    if is_copy { format!("{text}{MARK}{}", release_line(has_earlier_defaults)) } else { text.into() }
+}
+
+/// A copy of a scenario from before 0.3.0 records no release either, so that it keeps its defaults.
+fn release_line(has_earlier_defaults: bool) -> String {
+    if has_earlier_defaults { String::new() } else { format!("release = \"{RELEASE}\"\n") }
 }
 
 /// Reads the files that a scenario names, or their copies, and remembers them.
@@ -302,6 +310,7 @@ impl Experiment {
             add(&with_line_feeds(text));
         }
         add(&seedbed_sim::MODEL_VERSION.to_string());
+        add(&release_line(self.has_earlier_defaults));
         hasher.finalize().to_hex().to_string()
     }
 
@@ -361,6 +370,7 @@ impl Experiment {
         text += &format!("seeds = \"{}..{}\"\n", self.seeds.start, self.seeds.end);
         text += &format!("engine = \"{}\"\n", engine.name());
         text += &format!("quick = {}\n", self.request.is_quick);
+        text += &release_line(self.has_earlier_defaults);
         for (name, copy) in self.copies() {
             text += &format!("\n[[{KEY}.files]]\nname = {}\ncopy = {}\n", quoted(name), quoted(&copy));
         }

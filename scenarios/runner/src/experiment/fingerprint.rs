@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::copy::with_line_feeds;
 
 /// The top-level keys that only shape the report. Some of them also decide what is recorded, which is compared apart.
-pub(crate) const OF_REPORT: [&str; 8] =
-    ["title", "question", "answer", "notes", "chart", "table", "comparison", "label_prefix"];
+pub(crate) const OF_REPORT: [&str; 9] =
+    ["title", "question", "answer", "numbers", "notes", "chart", "table", "comparison", "label_prefix"];
 
 /// The key under which a fingerprint has what follows from the labels of its point.
 const LABELS: &str = "sweep";

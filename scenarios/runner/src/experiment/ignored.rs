@@ -4,9 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use seedbed_contract::MetricKind;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::settings::{Node, Setting, Shape, Span};
+use seedbed_contract::{Duration, MetricKind};
+use seedbed_sim::distribution::DistributionSpec;
 use seedbed_sim::fault::Selector;
 use seedbed_sim::topology::MapKeys;
 
@@ -255,10 +256,10 @@ impl Keys<'_> {
             self.key(&format!("cpu.{key}"), is_hidden, "every entry of `cpu.node` has its own");
         }
         let takes_time = disk.write.is_some()
-            || disk.sync.is_some()
+            || *disk.sync_or_default() != DistributionSpec::constant(Duration::ZERO)
             || disk.throughput.is_some()
             || fault.iter().any(|fault| matches!(fault.what, What::DiskStall { .. }));
-        self.key("disk.blocking", disk.blocking && !takes_time, "a sync takes no time without `disk.sync`");
+        self.key("disk.blocking", disk.blocking && !takes_time, "a sync takes no time");
     }
 
     fn events(&mut self) {

@@ -126,6 +126,8 @@ pub struct Experiment {
     pub(crate) files: BTreeMap<String, String>,
     /// The file of which the scenario is a copy, as the command named it then.
     pub copy_of: Option<PathBuf>,
+    /// Whether a release before 0.3.0 has stored the scenario, so that it has the defaults of that time.
+    pub(crate) has_earlier_defaults: bool,
     warnings: Vec<String>,
     /// The keys of which these warnings say that the protocol does not use them.
     pub(crate) unused_keys: Vec<String>,
@@ -222,6 +224,8 @@ impl Experiment {
         document.remove(copy::KEY);
         let copy_of = asked.as_ref().map(|asked| PathBuf::from(&asked.file));
         let is_stored = asked.is_some() || text.starts_with(stored::FINDING);
+        let has_earlier_defaults = asked.as_ref().is_some_and(|asked| asked.release.is_none())
+            || stored::is_finding_without_release(&text);
         let mut has_old_stays = false;
         let copies = asked.as_ref().map_or_else(Vec::new, |asked| asked.files.clone());
         let request = match asked {
@@ -274,6 +278,9 @@ impl Experiment {
             document.edit(|root| {
                 stored::rename_keys(root, is_stored);
                 has_old_stays |= is_stored && stored::renew_stays(root);
+                if has_earlier_defaults {
+                    stored::set_earlier_defaults(root);
+                }
                 Ok(())
             })?;
             let mut scenario = document.read::<Scenario>()?;
@@ -374,7 +381,7 @@ impl Experiment {
             .chain(has_old_stays.then(|| stored::OLD_STAYS.into()))
             .collect();
         let sent = || SentExperiment {
-            text: copy::for_workers(&text, copy_of.is_some()),
+            text: copy::for_workers(&text, copy_of.is_some(), has_earlier_defaults),
             path: path.clone().into(),
             folder: source.files.folder.clone().into(),
             files: files.clone(),
@@ -404,6 +411,7 @@ impl Experiment {
             columns,
             files,
             copy_of,
+            has_earlier_defaults,
             warnings,
             unused_keys,
             ignored_swept_keys,
@@ -462,7 +470,7 @@ impl Experiment {
         })
     }
 
-    /// Whether it also fails on a violation of an unnamed safety check, and on a named check that no run could judge.
+    /// See [`Scenario::strict`].
     #[must_use]
     pub(crate) fn is_strict(&self) -> bool {
         self.scenario().strict

@@ -74,6 +74,7 @@ pub(crate) fn check(
     names.different(scenario.chart.iter().map(|chart| &chart.name), "charts");
     names.different(scenario.table.iter().map(|table| &table.name), "tables");
     scenario.answer.0.iter().for_each(|part| names.answer(part));
+    scenario.numbers.iter().for_each(|(name, figure)| names.number(name, figure));
     scenario.chart.iter().for_each(|chart| names.chart(chart));
     scenario.table.iter().for_each(|table| names.table(table));
     names.comparisons(&scenario.comparison);

@@ -78,7 +78,6 @@ const COMPUTING_IS_CHARGED: &str = "Computing takes no simulated time, except th
     request of a node, whatever its program computes.";
 const NO_CONGESTION_CONTROL: &str = "TCP has no congestion control and no slow start. It has a fixed window, and packets of up \
     to 64 KiB.";
-const SYNCS_ARE_FREE: &str = "A sync of a file takes no time, because the scenario sets no `disk.sync`.";
 
 /// The name of the series that has the values of a metric from output over time.
 #[must_use]
@@ -216,10 +215,8 @@ pub(crate) fn about(points: &[Point], columns: &[Column]) -> Vec<About> {
     if !points.iter().any(has_servers) {
         return Vec::new();
     }
-    let has_free_syncs = points.iter().any(|point| point.scenario.disk.sync.is_none());
     let note = |text: &str| About { section: Section::Note, key: PROTOCOL.into(), value: text.into() };
     let mut rows = vec![About::caveat(computing(points).into()), note(NO_CONGESTION_CONTROL)];
-    rows.extend(has_free_syncs.then(|| note(SYNCS_ARE_FREE)));
     if points.iter().all(has_servers) {
         rows.push(main_metrics_row(&main_metrics(points, columns)));
     }

@@ -92,6 +92,7 @@ impl<'a> Spelling<'a> {
             rewrite(child(part, "when"), &|text| self.formula(text));
             rewrite(Some(part), &|text| self.in_braces(text));
         }
+        rewrite(child(root, "numbers"), &|text| self.formula(text));
         for comparison in elements(root, "comparison") {
             let axis = self.axis(comparison, "axis").unwrap_or_default();
             rewrite(child(comparison, "candidate"), &|label| self.label(&axis, label));

@@ -3,9 +3,59 @@
 use seedbed_contract::settings::{Node, Span, Table, Value};
 
 use super::Experiment;
+use crate::registry::servers;
 
 /// A saved finding begins with this, and the name of its check.
 pub(crate) const FINDING: &str = "# Violates ";
+
+/// The line of a saved finding that names its release begins with this.
+pub(crate) const FOUND_BY: &str = "# Found by release ";
+/// The release that new findings and result folders record. Those from before 0.3.0 record none.
+pub(crate) const RELEASE: &str = env!("CARGO_PKG_VERSION");
+
+/// Whether a text is a finding from before release 0.3.0.
+pub(super) fn is_finding_without_release(text: &str) -> bool {
+    text.starts_with(FINDING) && !text.lines().any(|line| line.starts_with(FOUND_BY))
+}
+
+/// Sets the keys whose defaults release 0.3.0 has changed to their earlier defaults, unless the scenario sets them.
+pub(super) fn set_earlier_defaults(root: &mut Node) {
+    let Value::Table(root) = &mut root.value else { return };
+    set_default(root, "disk", "sync", Value::Text("0s".into()));
+    match root.find("protocol").and_then(Node::text) {
+        Some(servers::PROTOCOL) => set_default(root, "params", "lose_unsynced_names", Value::Bool(false)),
+        Some("cache" | "edges") => {
+            for workload in tables_of(root, "workload") {
+                set_default(workload, "command", "per_seed", Value::Bool(false));
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Sets a key of the table `name` within `outer`, unless it is set.
+fn set_default(outer: &mut Table, name: &str, key: &str, value: Value) {
+    if outer.find(name).is_none() {
+        outer.insert(name, Span::default(), Node::unwritten(Value::Table(Table::default())));
+    }
+    if let Some(Node { value: Value::Table(table), .. }) = outer.find_mut(name)
+        && table.find(key).is_none()
+    {
+        table.insert(key, Span::default(), Node::unwritten(value));
+    }
+}
+
+/// The tables under a key that takes one table, or a list of them.
+fn tables_of<'a>(root: &'a mut Table, key: &str) -> impl Iterator<Item = &'a mut Table> {
+    let nodes = match root.find_mut(key) {
+        Some(Node { value: Value::List(nodes), .. }) => nodes.as_mut_slice(),
+        Some(single) => std::slice::from_mut(single),
+        None => &mut [],
+    };
+    nodes
+        .iter_mut()
+        .filter_map(|node| if let Value::Table(table) = &mut node.value { Some(table) } else { None })
+}
 
 pub(super) const OLD_STAYS: &str = "a check has both `always` and `eventually`. This stored scenario reads that as `eventually` with \
                                     `stays = true`, and does not judge `always`: write two checks to judge both";
@@ -64,15 +114,9 @@ fn rename(table: &mut Table, old: &str, new: &str) {
 /// Earlier releases have read `always` beside `eventually` as `stays`. Rewrites such checks, and returns whether there were any.
 pub(super) fn renew_stays(root: &mut Node) -> bool {
     let Value::Table(root) = &mut root.value else { return false };
-    let checks = match root.find_mut("check") {
-        Some(Node { value: Value::List(checks), .. }) => checks.as_mut_slice(),
-        Some(single) => std::slice::from_mut(single),
-        None => return false,
-    };
     let mut has_pair = false;
-    for check in checks {
-        if let Value::Table(check) = &mut check.value
-            && let Some(condition) = check.find("eventually").and_then(Node::text)
+    for check in tables_of(root, "check") {
+        if let Some(condition) = check.find("eventually").and_then(Node::text)
             && check.find("always").and_then(Node::text) == Some(condition)
         {
             check.remove("always");
@@ -129,6 +173,29 @@ mod tests {
             let [old, new] = [old, new].map(|keys| format!("workload = [{{ command.work = {{ {keys} }} }}]"));
             assert_eq!(renamed(&old, true), renamed(&new, false));
             assert_ne!(renamed(&old, false), renamed(&new, false));
+        }
+    }
+
+    #[test]
+    fn a_scenario_of_an_earlier_release_gets_the_earlier_defaults_of_the_keys_that_it_does_not_set() {
+        let completed = |text: &str| {
+            let mut root = Document::parse("a.toml", text).unwrap().root().clone();
+            set_earlier_defaults(&mut root);
+            root.value.to_string()
+        };
+        for (stored, meant) in [
+            ("protocol = 'raft'", "protocol = 'raft'\ndisk.sync = '0s'"),
+            ("protocol = 'raft'\ndisk.sync = '5ms'", "protocol = 'raft'\ndisk.sync = '5ms'"),
+            (
+                "protocol = 'servers'",
+                "protocol = 'servers'\ndisk.sync = '0s'\nparams.lose_unsynced_names = false",
+            ),
+            (
+                "protocol = 'cache'\nworkload = [{ command.per_seed = true }, {}]",
+                "protocol = 'cache'\nworkload = [{ command.per_seed = true }, { command.per_seed = false }]\ndisk.sync = '0s'",
+            ),
+        ] {
+            assert_eq!(completed(stored), renamed(meant, false));
         }
     }
 

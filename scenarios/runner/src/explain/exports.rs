@@ -22,7 +22,7 @@ impl Trace {
     #[must_use]
     pub fn html(&self, command: &str) -> String {
         let Self { nodes, violation, first, events, focus, story, .. } = self;
-        let data = json!({ "nodes": nodes, "violation": violation, "first": first, "events": events, "command": command, "summary": self.summary(), "focus": focus, "story": story, "healing": self.healing, "has_programs": self.has_programs });
+        let data = json!({ "nodes": nodes, "violation": violation, "headline": self.headline(), "first": first, "events": events, "command": command, "summary": self.summary(), "focus": focus, "story": story, "healing": self.healing, "has_programs": self.has_programs });
         let data = data.to_string().replace('<', "\\u003c");
         format!(
             "{}<script id=\"data\" type=\"application/json\">{data}</script>\n<script type=\"module\">{}</script>\n",

@@ -1,12 +1,18 @@
 // Draws only the rows in view, so the number of events hardly matters.
 const $ = (id) => document.getElementById(id);
-const { nodes, events, first, violation, summary, command, focus, story, healing, has_programs } = JSON.parse($("data").textContent);
-const [ROW, LEFT, LANE, LETTER] = [20, 120, nodes.length > 6 ? 40 : 64, 7.3];
+const { nodes, events, first, violation, headline, summary, command, focus, story, healing, has_programs } = JSON.parse($("data").textContent);
+const [ROW, LEFT, LETTER] = [20, 100, 7.3];
+// The lanes leave the texts this share of the view, unless they would merge.
+const [TEXT_SHARE, LANE_MIN, LANE_MAX] = [0.55, 2, 64];
+// Names that do not fit side by side stand upright, with at most so many letters.
+const UPRIGHT_MAX = 12;
+const longestName = Math.max(...nodes.map((name) => name.length));
+let [lane, head] = [LANE_MAX, ROW];
 // An event has at most so many further rows. The panel shows all its effects.
 const DEEDS_MAX = 5;
 const [view, diagram] = [$("view"), $("diagram")];
-const x = (node) => LEFT + node * LANE;
-const y = (row) => (row + 1.7) * ROW - view.scrollTop;
+const x = (node) => LEFT + node * lane;
+const y = (row) => head + (row + 0.7) * ROW - view.scrollTop;
 const time = (event) => `${(event.at / 1e9).toFixed(6)}s`;
 const ends = new Map(events.map((event, index) => [event.origin, index]));
 const deedsOf = (event) => event.deeds ?? [];
@@ -18,6 +24,9 @@ let rows = [];
 let rowOf = [];
 let healingRow;
 let chosen = events[focus - first] && focus !== null ? focus - first : events.length - 1;
+
+const areNamesUpright = () => (longestName + 1) * LETTER > lane;
+const cut = (text, letters) => (text.length <= letters ? text : `${text.slice(0, letters - 1)}\u2026`);
 
 function layOut() {
   rows = [];
@@ -38,7 +47,9 @@ function layOut() {
     return rows.push({ index }, ...shown.map((deed) => ({ index, deed }))) - shown.length - 1;
   });
   healBefore(events.length);
-  $("space").style.height = `${(rows.length + 2) * ROW}px`;
+  lane = Math.min(Math.max((view.clientWidth * (1 - TEXT_SHARE) - LEFT) / nodes.length, LANE_MIN), LANE_MAX);
+  head = areNamesUpright() ? Math.min(longestName, UPRIGHT_MAX) * LETTER + 8 : ROW;
+  $("space").style.height = `${head + (rows.length + 1) * ROW}px`;
 }
 
 function html(tag, ...children) {
@@ -51,7 +62,7 @@ function shape(tag, attributes, text = "") {
   const made = document.createElementNS(diagram.namespaceURI, tag);
   for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
   made.textContent = text;
-  diagram.append(made);
+  return diagram.appendChild(made);
 }
 
 function arrow(event, index, look) {
@@ -65,7 +76,7 @@ function arrow(event, index, look) {
 // A lost message ends in a cross before the lane of its receiver.
 function lostArrow(event, index, to) {
   const [x1, y1] = [x(event.node), y(rowOf[index])];
-  const [x2, y2] = [x(to) - Math.sign(to - event.node) * LANE * 0.25, y1 + ROW * 0.8];
+  const [x2, y2] = [x(to) - Math.sign(to - event.node) * lane * 0.25, y1 + ROW * 0.8];
   if (y1 > view.clientHeight || y2 < 0) return;
   shape("line", { x1, y1, x2, y2, class: "arrow lost" });
   shape("path", { d: "M-4 -4l8 8m0 -8l-8 8", transform: `translate(${x2} ${y2})`, class: "arrow lost", "stroke-width": 2 });
@@ -73,23 +84,47 @@ function lostArrow(event, index, to) {
 
 const lookOf = (event) => (event.sort === "fault" ? "fault" : event.is_cause ? "cause" : violation ? "faded" : "");
 
-function drawRow({ index, deed, folded, lost, heals }, row, letters) {
-  const [event, left, line] = [events[index], x(nodes.length - 0.5), y(row) + 4];
-  const write = (indent, look, text) => {
-    const fits = text.length <= letters - indent;
-    shape("text", { x: left + indent * LETTER, y: line, class: look }, fits ? text : `${text.slice(0, letters - indent - 1)}\u2026`);
-  };
+function textOf({ index, deed, folded, lost, heals }) {
+  if (heals) return "the run heals";
+  if (deed) return deed.text;
+  if (folded) return `\u22ef ${folded} routine event${folded > 1 ? "s" : ""}${lost ? `, messages lost: ${lost}` : ""}`;
+  const { node, sort, text } = events[index];
+  return `${nodes[node]} ${["timer", "command"].includes(sort) ? `${sort} ` : ""}${text}`;
+}
+
+const textLeft = () => x(nodes.length - 1) + Math.max(lane / 2, 14);
+
+function drawRow(shown, row, letters) {
+  const { index, deed, folded, heals } = shown;
+  const [event, line] = [events[index], y(row) + 4];
+  const write = (indent, look) => shape("text", { x: textLeft() + indent * LETTER, y: line, class: look }, cut(textOf(shown), letters - indent));
   if (heals) {
-    shape("text", { x: 12, y: line }, time(healing));
+    shape("text", { x: 4, y: line }, time(healing));
     shape("line", { x1: x(0) - 12, x2: x(nodes.length - 1) + 12, y1: y(row), y2: y(row), class: "arrow healing", "stroke-width": 2 });
-    return write(0, "healing", "the run heals");
+    return write(0, "healing");
   }
-  if (deed) return write(3, deed.kind, deed.text);
-  if (folded) return write(0, "faded", `\u22ef ${folded} routine event${folded > 1 ? "s" : ""}${lost ? `, messages lost: ${lost}` : ""}`);
+  if (deed) return write(3, deed.kind);
+  if (folded) return write(0, "faded");
   shape("circle", { cx: x(event.node), cy: y(row), r: event.is_cause ? 5 : 3, class: lookOf(event) });
-  shape("text", { x: 12, y: line }, time(event));
-  const sort = ["timer", "command"].includes(event.sort) ? `${event.sort} ` : "";
-  write(0, lookOf(event), `${nodes[event.node]} ${sort}${event.text}`);
+  shape("text", { x: 4, y: line }, time(event));
+  write(0, lookOf(event));
+}
+
+// Where the lanes are too close for all names, the chosen event's node has one, and every few lanes from there.
+function drawNames() {
+  const every = Math.ceil(15 / lane);
+  nodes.forEach((name, node) => {
+    if ((node - (events[chosen]?.node ?? 0)) % every !== 0) return;
+    const place = areNamesUpright() ? { transform: `translate(${x(node) + 4} ${head - 4}) rotate(-90)` } : { x: x(node), y: 16, "text-anchor": "middle" };
+    const group = shape("g", {});
+    group.append(shape("title", {}, name), shape("text", place, cut(name, UPRIGHT_MAX)));
+  });
+}
+
+// Paper cannot scroll, so it gets all rows as a table.
+function listRows() {
+  const timeOf = ({ index, deed, folded, heals }) => (heals ? time(healing) : deed || folded ? "" : time(events[index]));
+  $("all-rows").replaceChildren(...rows.map((shown) => html("tr", html("td", timeOf(shown)), html("td", textOf(shown)))));
 }
 
 // The row at which a fault ends. That may be between two events.
@@ -103,7 +138,7 @@ function endRow({ ends_at }, index) {
 }
 
 function draw() {
-  const [width, height] = [Math.max(view.clientWidth, x(nodes.length) + 400), view.clientHeight];
+  const [width, height] = [Math.max(view.clientWidth, textLeft() + 20 * LETTER), view.clientHeight];
   diagram.replaceChildren();
   diagram.setAttribute("width", width);
   diagram.setAttribute("height", height);
@@ -112,16 +147,16 @@ function draw() {
   events.forEach((event, index) => {
     if (isFolded(index)) return;
     if (event.sort === "fault" && (event.role === "lasting" || event.ends_at !== undefined)) {
-      const band = { y: y(rowOf[index]), width: 24, height: (endRow(event, index) - rowOf[index]) * ROW, class: "fault shade" };
-      for (const node of event.band ?? [event.node]) shape("rect", { x: x(node) - 12, ...band });
+      const band = { y: y(rowOf[index]), width: Math.min(lane, 24), height: (endRow(event, index) - rowOf[index]) * ROW, class: "fault shade" };
+      for (const node of event.band ?? [event.node]) shape("rect", { x: x(node) - band.width / 2, ...band });
     }
     if (event.from !== null) arrow(event, index, lookOf(event));
     for (const deed of deedsOf(event)) if (deed.kind === "lost") lostArrow(event, index, deed.to);
   });
-  const letters = Math.floor((width - x(nodes.length - 0.5)) / LETTER) - 1;
+  const letters = Math.floor((width - textLeft()) / LETTER) - 1;
   rows.forEach((shown, row) => y(row) >= 0 && y(row) <= height && drawRow(shown, row, letters));
-  shape("rect", { width, height: ROW, fill: "Canvas" });
-  nodes.forEach((name, node) => shape("text", { x: x(node), y: 16, "text-anchor": "middle" }, name));
+  shape("rect", { width, height: head, fill: "Canvas" });
+  drawNames();
 }
 
 // The text that a string literal of Rust stands for, without the colour codes of a terminal.
@@ -169,7 +204,9 @@ function choose(index) {
   }
   const row = rowOf[index];
   // Most of what explains an event comes before it.
-  if (y(row) < 1.5 * ROW || y(row) > view.clientHeight - 3 * ROW) view.scrollTop = (row + DEEDS_MAX + 3) * ROW - view.clientHeight;
+  if (y(row) < head + 0.5 * ROW || y(row) > view.clientHeight - 3 * ROW) {
+    view.scrollTop = Math.min(head + (row + DEEDS_MAX + 2) * ROW - view.clientHeight, row * ROW);
+  }
   [...$("story").children].forEach((item, nth) => item.toggleAttribute("aria-current", story[nth].event === index));
   describe(events[index]);
   draw();
@@ -200,7 +237,14 @@ addEventListener("keydown", (press) => {
   press.preventDefault();
   choose(keys[press.key]());
 });
-addEventListener("resize", draw);
+addEventListener("resize", () => {
+  layOut();
+  draw();
+});
+addEventListener("beforeprint", listRows);
+matchMedia("print").addEventListener("change", listRows);
+// A button that kept the focus after a click would take the next Enter. One that was reached by keys keeps it.
+addEventListener("click", (click) => click.detail > 0 && click.target.closest("button, a")?.blur());
 view.addEventListener("scroll", draw);
 diagram.addEventListener("click", (click) => {
   const row = rows[Math.round((click.clientY - diagram.getBoundingClientRect().top - y(0)) / ROW)];
@@ -216,7 +260,10 @@ $("routine").addEventListener("change", () => {
   choose(chosen);
 });
 
-document.title = $("violation").textContent = violation ? `Violates ${violation}` : "No violation";
+document.title = headline;
+$("violation").append(violation ? Object.assign(html("a", headline), { href: "#event" }) : headline);
+const atFirst = chosen;
+$("violation").addEventListener("click", () => choose(atFirst));
 $("of-program").hidden = !has_programs;
 $("of-state").hidden = has_programs;
 $("summary").textContent = summary;

@@ -4,6 +4,7 @@ mod causes;
 mod diverge;
 mod event;
 mod exports;
+mod names;
 mod position;
 mod routine;
 mod story;

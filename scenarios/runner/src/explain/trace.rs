@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use super::causes::{self, Roots};
 use super::event::{Event, Sort};
-use super::routine;
 use super::story::{self, Sentence};
 use super::tracer::{Exchange, Tracer};
 use super::twins::Twins;
+use super::{names, routine};
 use crate::execution::prepared_run::Encoding;
 use crate::hunt::{Case, Failure};
 use crate::plan::WorkloadKind;
@@ -124,6 +124,7 @@ impl Trace {
             trace.focus = roots.focus;
             trace.story = story::tell(&trace, causes, &tracer.entries, failure);
         }
+        names::name_nodes(&mut trace);
         twins.relabel(&mut trace);
         Ok(trace)
     }
@@ -161,6 +162,16 @@ impl Trace {
     #[must_use]
     pub fn marked_share(&self) -> f64 {
         self.events.iter().filter(|event| event.is_cause).count() as f64 / self.events.len().max(1) as f64
+    }
+
+    /// The title of its page.
+    pub(super) fn headline(&self) -> String {
+        match &self.violation {
+            Some(violation) => format!("Violates {violation}"),
+            None if self.is_recorded => "A recorded run, in which no check is judged".into(),
+            None if self.gaps.is_empty() => "No violation".into(),
+            None => "Not all checks are judged".into(),
+        }
     }
 
     /// How many events it has, in words.

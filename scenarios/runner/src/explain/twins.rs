@@ -1,9 +1,8 @@
-//! Gives second twins their lanes and their names in a trace. The simulator knows the twin of node k as `nodes + k`.
+//! Gives second twins their lanes in a trace. The simulator knows the twin of node k as `nodes + k`.
 
 use seedbed_contract::NodeId;
 use seedbed_sort::ColdSort;
 
-use super::event::Sort;
 use super::trace::Trace;
 
 /// The second twins of a run.
@@ -25,7 +24,7 @@ impl Twins {
         self.numbers.last().map_or(self.nodes, |last| last + 1) as u32
     }
 
-    /// Removes the lanes of twins that do not exist, and writes `n0'` for the twin of `n0`.
+    /// Removes the lanes of twins that do not exist.
     pub(super) fn relabel(&self, trace: &mut Trace) {
         if self.numbers.is_empty() {
             return;
@@ -37,25 +36,7 @@ impl Twins {
         for event in &mut trace.events {
             std::iter::once(&mut event.node).chain(&mut event.from).chain(&mut event.band).for_each(lane);
             event.deeds.iter_mut().filter_map(|deed| deed.to.as_mut()).for_each(lane);
-            if event.sort == Sort::Fault {
-                event.text = self.renamed(&event.text);
-                event.told = self.renamed(&event.told);
-            }
         }
         trace.gists.iter_mut().flatten().for_each(|gist| lane(&mut gist.node));
-        trace.story.iter_mut().for_each(|sentence| sentence.text = self.renamed(&sentence.text));
-    }
-
-    fn renamed(&self, text: &str) -> String {
-        let renamed = |piece: &str| {
-            let word = piece.trim_end_matches(|letter: char| !letter.is_alphanumeric());
-            match word.strip_prefix('n').and_then(|digits| digits.parse().ok()) {
-                Some(number) if self.numbers.contains(&number) => {
-                    format!("n{}'{}", number - self.nodes, &piece[word.len()..])
-                }
-                _ => piece.to_owned(),
-            }
-        };
-        text.split_inclusive(|letter: char| !letter.is_alphanumeric()).map(renamed).collect()
     }
 }

@@ -29,7 +29,7 @@ use crate::common::run_failure::RunGuarantee;
 use crate::execution::branches::CLONE_DIVERGES_ERROR;
 use crate::execution::prepared_run::Encoding;
 use crate::execution::ready::Ready;
-use crate::execution::trial::{BranchEnd, Branches, Examined, Listener, Trial};
+use crate::execution::trial::{Aftermath, BranchEnd, Branches, Examined, Listener, Trial};
 use crate::experiment::{Experiment, Point};
 use crate::format::Document;
 use crate::plan::checks::BOUNDED_STATE;
@@ -79,6 +79,8 @@ pub struct Case {
     pub(super) workers: Option<Arc<WorkerPool>>,
     /// Whether only the checks that its scenario names count.
     pub(super) ignores_unnamed: bool,
+    /// The labels of the file's bounds on metrics, which a case does not judge.
+    pub(super) bounds: Arc<[String]>,
 }
 
 /// How a run of a case differs from the usual one.
@@ -145,7 +147,8 @@ impl<'a> Target<'a> {
         if scenario.hunt.crash_at_most.is_some() && ready.nature() != Nature::Servers {
             return Err(NO_SERVERS.into());
         }
-        let case = Case {
+        let mut case = Case {
+            bounds: Arc::default(),
             strategy: Strategy::of(ready.nature()),
             lines: line::of(&scenario),
             invented: Vec::new(),
@@ -165,6 +168,7 @@ impl<'a> Target<'a> {
             applies && check.is_for(&point.scenario.protocol)
         });
         let scope = Scope::of(point, &checks);
+        case.bounds = checks.iter().filter(|check| check.metric.is_some()).map(Check::label).collect();
         checks.retain(|check| check.metric.is_none());
         let planted = checks
             .iter()
@@ -210,6 +214,7 @@ impl<'a> Target<'a> {
             it.title.clear();
             it.question.clear();
             it.answer.0.clear();
+            it.numbers.clear();
             it.notes.clear();
             it.chart.clear();
             it.table.clear();
@@ -246,7 +251,10 @@ impl<'a> Target<'a> {
             ..self.case.clone()
         };
         short.refuse_faked_copies()?;
-        crate::explore::explore(&mut *ready.model(&scenario.explore), &scenario.explore)
+        // The first call notes the state from before the search.
+        ready.change_of_shared_state();
+        let explored = crate::explore::explore(&mut *ready.model(&scenario.explore), &scenario.explore);
+        ready.change_of_shared_state().map_or(explored, Err)
     }
 
     /// The run of the file with this seed.
@@ -353,6 +361,7 @@ impl Case {
             lines,
             invented: self.invented.clone(),
             workers: self.workers.clone(),
+            bounds: Arc::clone(&self.bounds),
             ..*self
         }
     }
@@ -452,12 +461,12 @@ impl Case {
         }
     }
 
-    /// For each crash, what comes of the run if it heals `length` after it.
-    pub(super) fn branches(&self, crashes: &[CrashSpec], length: Duration) -> Vec<BranchEnd> {
-        if let Some(ends) = self.branch_in_worker(crashes, length) {
+    /// For each crash, what comes of the run with it and its aftermath.
+    pub(super) fn branches(&self, crashes: &[CrashSpec], aftermath: Aftermath) -> Vec<BranchEnd> {
+        if let Some(ends) = self.branch_in_worker(crashes, aftermath) {
             return ends;
         }
-        let branches = Branches::Crashes { crashes: crashes.to_vec(), length };
+        let branches = Branches::Crashes { crashes: crashes.to_vec(), aftermath };
         let trial = Trial { branches, ..self.trial(Encoding::AsConfigured) };
         let (examined, _) = run_trial::<()>(&self.ready, trial, None);
         let mut ends = examined.branches;
@@ -535,11 +544,13 @@ impl Case {
         let is_undecided = undecided.is_some();
         let mut failures = Failure::all_of(&examined, &*self.ready);
         failures.retain(|failure| !(self.ignores_unnamed && failure.is_unnamed));
+        let mut reach = Reach::of(self, &examined, undecided);
         if self.has_erased_only_copy(&examined) {
             // No protocol keeps its promises after that. It still must not panic or hang.
-            failures.retain(|failure| failure.owed().is_some());
+            for excused in failures.extract_if(.., |failure| failure.owed().is_none()) {
+                reach.excuse(excused.check, "a fault has erased the only copy of the data");
+            }
         }
-        let reach = Reach::of(self, &examined, undecided);
         let cost = self.cost_of(&examined);
         let early_end = examined.details.early_end.map(|at| at.since(Time::ZERO));
         let outcome = examined.outcome;

@@ -2,20 +2,24 @@
 
 use rayon::prelude::*;
 use seedbed_contract::ordered::OrderedMap;
-use seedbed_contract::{Duration, NodeId, Time};
+use seedbed_contract::{Duration, FaultKind, NodeId, Time};
+use seedbed_sim::fault::Selector;
 
 use super::tally::Reach;
+use super::variants::{Invented, constant};
 use super::vet::{must_end, note, take_machine_failure};
-use super::{Case, Finding, Line, Tally};
+use super::{Case, Finding, Line, Tally, Target};
 use crate::execution::prepared_run::Encoding;
-use crate::execution::trial::{BranchEnd, Happening, Listener};
-use crate::scenario::{CrashSpec, DiskLoss};
+use crate::execution::trial::{Aftermath, BranchEnd, Happening, Listener, Risk, RiskKind};
+use crate::scenario::{CrashSpec, DiskLoss, What};
 
 const POINTS_MAX: usize = 5_000_000;
 /// The number of crashes that branch from one repetition of the run.
 const TOGETHER: usize = 256;
 /// The number of crashes between two reports of progress.
 const ROUND: usize = 8 * TOGETHER;
+/// Many round trips of a usual network, and still short enough for usual timeouts.
+const SLOW_SYNC: Duration = Duration::from_millis(50);
 
 #[derive(Default)]
 struct Points {
@@ -124,30 +128,133 @@ pub fn try_crashpoints(
         return Err("no node takes a step before the run heals, so there is no crash point".into());
     }
     let mut crashed = Crashed::default();
-    for round in points.chunks(ROUND) {
-        let ends: Vec<BranchEnd> =
-            round.par_chunks(TOGETHER).flat_map_iter(|some| case.branches(some, length)).collect();
-        let mut suspects = Vec::new();
-        for ((run, point), end) in (crashed.tally.runs() + 1..).zip(round).zip(ends) {
-            match end {
-                BranchEnd::Suspect => suspects.push((run, point)),
-                BranchEnd::Passed { gaps } => crashed.tally.add(&case, &case, &Reach::of_branch(gaps), true),
-            }
-        }
-        for some in suspects.chunks(16) {
-            let whole = some.par_iter().map(|(run, point)| {
-                let case = case.with([&case.lines[..], &[Line::Crash((*point).clone())]].concat());
-                (case.run_fully(None), case, *run)
-            });
-            for (ran, case, run) in whole.collect::<Vec<_>>() {
-                crashed.tally.add(&case, &case, &ran.reach, ran.failures.is_empty());
-                note(&mut crashed.findings, &case, &case, ran.failures, run);
-            }
-            if must_end(&crashed.findings) {
-                return take_machine_failure(&mut crashed.findings).map_or(Ok(crashed), Err);
-            }
-        }
-        progress(crashed.tally.runs() as usize, points.len());
-    }
+    crashed.try_all(&case, &case, &points, Aftermath { length, is_deaf: false }, progress)?;
     Ok(crashed)
+}
+
+impl Crashed {
+    /// Branches from `case` at each of these crashes. `file` is the run with the settings of the file.
+    fn try_all(
+        &mut self,
+        file: &Case,
+        case: &Case,
+        points: &[CrashSpec],
+        aftermath: Aftermath,
+        progress: &mut dyn FnMut(usize, usize),
+    ) -> Result<(), String> {
+        let all = self.tally.runs() as usize + points.len();
+        for round in points.chunks(ROUND) {
+            let ends: Vec<BranchEnd> =
+                round.par_chunks(TOGETHER).flat_map_iter(|some| case.branches(some, aftermath)).collect();
+            let mut suspects = Vec::new();
+            for ((run, point), end) in (self.tally.runs() + 1..).zip(round).zip(ends) {
+                match end {
+                    BranchEnd::Suspect => suspects.push((run, point)),
+                    BranchEnd::Passed { gaps } => self.tally.add(case, case, &Reach::of_branch(gaps), true),
+                }
+            }
+            for some in suspects.chunks(16) {
+                let whole = some.par_iter().map(|(run, point)| {
+                    let case = with_crash(case, point, aftermath);
+                    (case.run_fully(None), case, *run)
+                });
+                for (ran, case, run) in whole.collect::<Vec<_>>() {
+                    self.tally.add(&case, &case, &ran.reach, ran.failures.is_empty());
+                    note(&mut self.findings, file, &case, ran.failures, run);
+                }
+                if must_end(&self.findings) {
+                    return take_machine_failure(&mut self.findings).map_or(Ok(()), Err);
+                }
+            }
+            progress(self.tally.runs() as usize, all);
+        }
+        Ok(())
+    }
+}
+
+/// The whole run of a branch.
+fn with_crash(case: &Case, crash: &CrashSpec, aftermath: Aftermath) -> Case {
+    let mut lines = [&case.lines[..], &[Line::Crash(crash.clone())]].concat();
+    if aftermath.is_deaf {
+        let to = Selector::Index(crash.point().node.0).into();
+        let cut = What::Cut { from: Selector::All.into(), to, both: false };
+        lines.push(Line::Fault(cut.into(), Aftermath::deaf_from(crash), Some(aftermath.length)));
+    }
+    case.with(lines)
+}
+
+/// The crashes just after each message or reply that leaves before the node's writes are synced.
+#[derive(Default)]
+struct EarlySends(Vec<CrashSpec>);
+
+impl Listener for EarlySends {
+    fn hear(&mut self, _: Time, _: NodeId, _: Happening<'_>) {}
+
+    fn risk(&mut self, now: Time, node: NodeId, risk: Risk<'_>) {
+        if risk.kind == RiskKind::Unsynced && self.0.len() < POINTS_MAX {
+            self.0.push(CrashSpec {
+                target: node.0.into(),
+                at: now.since(Time::ZERO),
+                step: risk.step,
+                effects: risk.effects + 1,
+                disk: DiskLoss::Unsynced,
+                lasts: None,
+            });
+        }
+    }
+
+    fn is_coarse(&self) -> bool {
+        true
+    }
+}
+
+impl Target<'_> {
+    /// [`try_crashpoints`] for the run with this seed. If that finds nothing, the same run follows on a slow disk, with a crash after
+    /// each message or reply that leaves before a sync. So a fast disk hides no such bug.
+    ///
+    /// # Errors
+    /// Those of [`try_crashpoints`].
+    pub fn crashpoints(
+        &self,
+        seed: u64,
+        down: Duration,
+        length: Duration,
+        progress: &mut dyn FnMut(usize, usize),
+    ) -> Result<Crashed, String> {
+        let file = self.seed(seed);
+        let mut crashed = try_crashpoints(&file, down, length, progress)?;
+        // A node that never restarts cannot act on what it has forgotten.
+        if !crashed.findings.is_empty() || file.is_crash_stop() {
+            return Ok(crashed);
+        }
+        let slow = self.on_slow_disk(&file).ok_or("the scenario is not valid with a slow disk")?;
+        let ran = slow.listen(Some(EarlySends::default()), Encoding::AsConfigured);
+        if !ran.failures.is_empty() {
+            note(&mut crashed.findings, &file, &slow, ran.failures, crashed.tally.runs() + 1);
+            return take_machine_failure(&mut crashed.findings).map_or(Ok(crashed), Err);
+        }
+        let mut points = ran.listener.unwrap_or_default().0;
+        points.retain(|point| point.at < slow.duration);
+        points.iter_mut().for_each(|point| point.lasts = Some(down));
+        let may_cut = slow.scenario.cluster.nodes > 1 && self.added_faults().contains(&FaultKind::Cut);
+        for is_deaf in [false, true] {
+            if crashed.findings.is_empty() && (may_cut || !is_deaf) {
+                crashed.try_all(&file, &slow, &points, Aftermath { length, is_deaf }, progress)?;
+            }
+        }
+        Ok(crashed)
+    }
+
+    /// The case with syncs of at least [`SLOW_SYNC`]. Nobody has promised progress with those, so only safety is judged.
+    fn on_slow_disk(&self, case: &Case) -> Option<Case> {
+        let is_fast = case.scenario.disk.sync_or_default().build(&self.files).ok()?.mean() < SLOW_SYNC;
+        let mut slow = self.changed(case, |it| {
+            it.check.retain(|check| check.check.is_some() || check.always.is_some());
+            if is_fast {
+                it.disk.sync = constant(SLOW_SYNC);
+            }
+        })?;
+        slow.invented.extend(is_fast.then_some(Invented::Sync));
+        Some(slow)
+    }
 }

@@ -138,13 +138,13 @@ impl Failure {
     }
 
     fn lacks_verdict(&self) -> bool {
-        self.owed() == Some(RunGuarantee::Machine)
+        self.owed().is_some_and(RunGuarantee::voids_verdict)
     }
 
     /// Tells a violation by the protocol from a failure of the machine.
     ///
     /// # Errors
-    /// The machine has failed the run, which therefore has no verdict.
+    /// The machine has failed the run, or it is invalid. So it has no verdict.
     pub fn ensure_verdict(&self) -> Result<(), String> {
         if self.lacks_verdict() { Err(format!("a run has no verdict: {}", self.message)) } else { Ok(()) }
     }

@@ -18,7 +18,7 @@ use crate::batch::workers::executor::Remote;
 use crate::batch::workers::{WorkOrder, WorkerError};
 use crate::common::run_failure::RunFailure;
 use crate::execution::ready::Ready;
-use crate::execution::trial::BranchEnd;
+use crate::execution::trial::{Aftermath, BranchEnd};
 use crate::plan::Measurements;
 use crate::registry::Registry;
 use crate::scenario::{CrashSpec, Scenario};
@@ -56,7 +56,7 @@ pub(crate) enum CaseOrder {
     /// See [`Case::run_fully`].
     Search { coverage_seed: Option<u64> },
     /// See [`Case::branches`].
-    Branch { crashes: Vec<StoredValue>, length: Duration },
+    Branch { crashes: Vec<StoredValue>, aftermath: Aftermath },
 }
 
 #[derive(Deserialize, Serialize)]
@@ -138,9 +138,13 @@ impl Case {
         }
     }
 
-    pub(super) fn branch_in_worker(&self, crashes: &[CrashSpec], length: Duration) -> Option<Vec<BranchEnd>> {
+    pub(super) fn branch_in_worker(
+        &self,
+        crashes: &[CrashSpec],
+        aftermath: Aftermath,
+    ) -> Option<Vec<BranchEnd>> {
         let workers = self.workers.as_ref()?;
-        let branch = CaseOrder::Branch { crashes: crashes.iter().map(StoredValue::of).collect(), length };
+        let branch = CaseOrder::Branch { crashes: crashes.iter().map(StoredValue::of).collect(), aftermath };
         match workers.execute(&WorkOrder::Case(SentCase::of(self), branch)) {
             Ok(CaseAnswer(Outcome::Branched(ends))) => Some(ends),
             Ok(_) => None,
@@ -228,9 +232,9 @@ impl<'a> CaseReceiver<'a> {
             CaseOrder::Search { coverage_seed } => {
                 Some(Outcome::Judged(case.run_fully(*coverage_seed).into()))
             }
-            CaseOrder::Branch { crashes, length } => {
+            CaseOrder::Branch { crashes, aftermath } => {
                 let crashes: Vec<CrashSpec> = crashes.iter().map(StoredValue::read).collect::<Option<_>>()?;
-                Some(Outcome::Branched(case.branches(&crashes, *length)))
+                Some(Outcome::Branched(case.branches(&crashes, *aftermath)))
             }
         });
         CaseAnswer(outcome.unwrap_or(Outcome::Unreadable))
@@ -248,6 +252,7 @@ impl<'a> CaseReceiver<'a> {
             invented: Vec::new(),
             workers: None,
             ignores_unnamed: sent.ignores_unnamed,
+            bounds: Arc::default(),
         })
     }
 

@@ -309,7 +309,7 @@ fn shuffled_servers(dice: &mut Dice<'_>, case: &Case) -> Vec<NodeId> {
 }
 
 /// The nodes for which a switch of `[params]` is on.
-pub(super) fn nodes_with(case: &Case, key: &str) -> Vec<NodeId> {
+fn nodes_with(case: &Case, key: &str) -> Vec<NodeId> {
     let Some(params) = &case.scenario.params else { return Vec::new() };
     let is_on = |params: &Node| {
         params.table().and_then(|table| table.find(key)).is_some_and(|it| it.value == Value::Bool(true))

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::line::{kind_of, kind_of_crash};
 use super::servers::crashes::is_out_of_crashes;
+use super::servers::has_server_with_step;
 use super::servers::timeline::Timeline;
-use super::servers::{has_server_with_step, nodes_with};
 use super::swarm::is_crash;
 use super::{Case, Failure, Line, Target, concrete};
 use crate::common::remarks::Gaps;
@@ -27,19 +27,14 @@ const OF_DISKS: [FaultKind; 4] =
 const WARNINGS_MAX: usize = 20;
 const INVENTED: &str = "the hunt has changed the settings (see `hunt.params`)";
 const SCRIPTS_SPARED: &str = "no fault has struck while a script ran";
-/// The key of `[params]` by which a power failure of a server loses names.
-const LOSES_NAMES_KEY: &str = "lose_unsynced_names";
 
 /// What the file of a target asks for.
 #[derive(Clone, Debug)]
 pub(super) struct Scope {
-    /// The labels of its bounds on metrics.
-    bounds: Vec<String>,
-    /// The labels of the rules that some run must judge in strict mode.
+    /// The labels of the rules that some run must judge.
     required: Vec<String>,
     /// The labels of the rules that `[[check]]` asks for.
     written: Vec<String>,
-    is_strict: bool,
 }
 
 impl Scope {
@@ -47,14 +42,12 @@ impl Scope {
     pub(super) fn of(point: &Point, checks: &[Check]) -> Self {
         let is_required = |rule: &&Rule| {
             let is_it = |check: &Check| check.expect == Expect::Holds && check.rule().as_ref() == Some(*rule);
-            point.scenario.check.is_empty() || checks.iter().any(is_it)
+            point.scenario.strict && point.scenario.check.is_empty() || checks.iter().any(is_it)
         };
         let named = point.ready.rules().iter().take(point.ready.named_rules());
         Self {
-            bounds: checks.iter().filter(|check| check.metric.is_some()).map(Check::label).collect(),
             required: named.filter(is_required).map(Rule::to_string).collect(),
             written: checks.iter().filter_map(Check::rule).map(|rule| rule.to_string()).collect(),
-            is_strict: point.scenario.strict,
         }
     }
 }
@@ -121,6 +114,11 @@ impl Reach {
             of_results,
             omissions,
         }
+    }
+
+    /// Notes that the run has not judged the check with this label.
+    pub(super) fn excuse(&mut self, label: String, reason: &str) {
+        self.gaps.unjudged.insert(label, reason.into());
     }
 
     /// Adds what only the timeline of servers shows.
@@ -196,7 +194,19 @@ impl Case {
             !rule.is_among(&reach.gaps.unexercised)
                 || self.scenario.check.iter().any(|check| check.rule().as_ref() == Some(*rule))
         };
-        self.ready.rules().iter().filter(matters).filter_map(unjudged).chain(unchecked).collect()
+        let bounds =
+            self.bounds.iter().map(|bound| format!("{bound} is not judged: only `run` measures metrics"));
+        let has_judged_none =
+            self.ready.rules().iter().all(|rule| reach.why_unjudged(rule).is_some() && !matters(&rule));
+        self.ready
+            .rules()
+            .iter()
+            .filter(matters)
+            .filter_map(unjudged)
+            .chain(has_judged_none.then(|| "no check is exercised".into()))
+            .chain(bounds)
+            .chain(unchecked)
+            .collect()
     }
 
     fn unchecked(&self) -> Vec<String> {
@@ -401,11 +411,6 @@ impl Tally {
             missing.into_iter().map(|(why, kinds)| format!("never struck: {}{why}", kinds.join(", "))),
         );
         if case.strategy.follows_timelines {
-            if self.has_used_disk && nodes_with(case, LOSES_NAMES_KEY).is_empty() {
-                lines.push(format!(
-                    "not tested: missing syncs of directories (`params.{LOSES_NAMES_KEY}` is off)"
-                ));
-            }
             if self.has_used_disk && has_server_with_step(case) {
                 lines.push("not tested: crashes between changes of files, on servers with a `step`".into());
             }
@@ -467,7 +472,7 @@ impl Tally {
         }
         lines.extend(
             target
-                .scope
+                .case
                 .bounds
                 .iter()
                 .map(|bound| format!("{bound}: not judged: only `run` measures metrics")),
@@ -482,9 +487,9 @@ impl Tally {
         lines
     }
 
-    /// In strict mode, a line for each named check that no run has judged.
+    /// A line for each [required check](Target::required_checks) that no run has judged.
     #[must_use]
-    pub fn strict_failures(&self, target: &Target<'_>) -> Vec<String> {
+    pub fn never_judged(&self, target: &Target<'_>) -> Vec<String> {
         let ended = self.runs - self.needed_nodes - self.without_verdict.as_ref().map_or(0, |it| it.runs);
         let not_exercised = self.not_exercised(target);
         // A scenario with `hunt.faults = []` asks only for other seeds and orders of threads.
@@ -493,7 +498,7 @@ impl Tally {
             let is_unjudged = self.unjudged.get(*label).is_some_and(|it| it.runs == ended);
             is_unjudged && !not_exercised.contains(&label.as_str()) || lacks_faults && *label == SCRIPTS_PASS
         };
-        let failure = |label| format!("{label}: no run has judged it, which fails in strict mode");
+        let failure = |label| format!("{label}: no run has judged it");
         target.required_checks().iter().filter(is_never_judged).map(failure).collect()
     }
 
@@ -521,10 +526,10 @@ impl Tally {
 }
 
 impl Target<'_> {
-    /// The checks that must not stay unjudged: in strict mode, the named ones that are expected to hold.
+    /// The checks that must not stay unjudged: those of `[[check]]` that are expected to hold, or in strict mode all named ones.
     #[must_use]
     pub fn required_checks(&self) -> &[String] {
-        if self.scope.is_strict { &self.scope.required } else { &[] }
+        &self.scope.required
     }
 
     /// The checks that the scenario leaves out.

@@ -6,7 +6,7 @@ use seedbed_contract::Time;
 use seedbed_contract::settings::{Node, Setting, Span, Table, Value, read};
 
 use super::{Case, Failure, Target, line};
-use crate::experiment::stored::FINDING;
+use crate::experiment::stored::{FINDING, FOUND_BY, RELEASE};
 use crate::registry::guests::GuestName;
 use crate::registry::programs;
 use crate::registry::servers::FOLDER_KEY;
@@ -27,12 +27,13 @@ impl Target<'_> {
         (scenario.run.duration, scenario.run.heal, scenario.run.seeds) = (case.duration, case.heal, 1);
         scenario.run.leave_down =
             line::left_down(&case.lines).filter(|_| !case.heal.is_zero()).map(Into::into);
-        // Only a named check decides the exit code of `run`.
+        // A run of a hunt does not end at the violation of an unnamed check if it may still violate a named one.
         if failure.is_unnamed {
             scenario.check.extend(case.check_of(failure));
         }
         let at = failure.at.since(Time::ZERO);
         let mut text = format!("{FINDING}{} at {at}: {}\n", failure.check, failure.line());
+        let _ = writeln!(text, "{FOUND_BY}{RELEASE}");
         for change in self.changes(case) {
             let _ = writeln!(text, "# The hunt has changed {change}");
         }

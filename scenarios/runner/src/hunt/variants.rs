@@ -34,7 +34,7 @@ pub(super) enum Invented {
 
 type Delay = Option<Spanned<DistributionSpec>>;
 
-fn constant(delay: Duration) -> Delay {
+pub(super) fn constant(delay: Duration) -> Delay {
     Some(DistributionSpec::constant(delay).into())
 }
 
@@ -142,22 +142,29 @@ impl Target<'_> {
     #[must_use]
     pub fn changes(&self, case: &Case) -> Vec<String> {
         let (own, file) = (&case.scenario, &self.case.scenario);
-        let delay = |delay: &Delay| match delay.write() {
-            None => "no time".into(),
+        let delay = |delay: Spanned<DistributionSpec>| match delay.write().expect("a distribution has a text")
+        {
             // A constant distribution is written as its value.
-            Some(Value::Table(table)) => {
+            Value::Table(table) => {
                 table.find("value").map_or_else(|| table.to_string(), |only| only.value.to_string())
             }
-            Some(other) => other.to_string(),
+            other => other.to_string(),
         };
+        let sync = |of: &Scenario| delay(of.disk.sync_or_default());
         // A hunt leaves the latencies of a map as they are, so the default is that of a network without one.
-        let latency =
-            |of: &Scenario| delay(&of.network.latency.clone().or_else(|| constant(NetworkSpec::LATENCY)));
+        let latency = |of: &Scenario| {
+            delay(
+                of.network
+                    .latency
+                    .clone()
+                    .unwrap_or_else(|| DistributionSpec::constant(NetworkSpec::LATENCY).into()),
+            )
+        };
         let told = |setting: &Invented| match setting {
             Invented::Nodes => format!("cluster.nodes from {} to {}", file.cluster.nodes, own.cluster.nodes),
             Invented::Latency => format!("network.latency from {} to {}", latency(file), latency(own)),
             Invented::Sync => {
-                format!("disk.sync from {} to {}", delay(&file.disk.sync), delay(&own.disk.sync))
+                format!("disk.sync from {} to {}", sync(file), sync(own))
             }
             Invented::Upgrade => "run.upgrade, which the file does not set".into(),
             Invented::Switch(name) => format!("params.{name} from false to true"),
@@ -168,7 +175,7 @@ impl Target<'_> {
         // A draw may have hit the file's own value.
         let differs = |setting: &&Invented| match setting {
             Invented::Latency => latency(file) != latency(own),
-            Invented::Sync => delay(&file.disk.sync) != delay(&own.disk.sync),
+            Invented::Sync => sync(file) != sync(own),
             _ => true,
         };
         case.invented.iter().filter(differs).map(told).collect()

@@ -31,7 +31,7 @@ pub(crate) enum Origin {
     Unnamed,
 }
 
-/// The conditions that give a warning if they are false at the end of a run in which `eventually` holds.
+/// The conditions of `eventually` that must also be true at the end of a run.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) struct FinalConditions {
     pub(crate) names: Vec<String>,

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use seedbed_contract::workload_keys::Preloading;
 use seedbed_contract::{Duration, NodeId};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::Selector;
+
+use crate::workload::preload::PreloadPlan;
 
 /// The workload, ready.
 #[derive(Clone, Debug)]
@@ -13,7 +14,7 @@ pub struct ClientPlan {
     pub arrivals: ArrivalPlan,
     /// Whether the commands are the rows of the trace, so that each must keep its own time.
     pub(crate) sends_rows: bool,
-    pub(crate) preloading: Option<Preloading>,
+    pub(crate) preloading: Option<PreloadPlan>,
     pub to: Selector,
     pub access: Option<Distribution>,
     pub loss: u64,

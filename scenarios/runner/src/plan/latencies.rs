@@ -14,7 +14,7 @@ use crate::scenario::Scenario;
 pub(crate) const SUFFIX: &str = "_latency_ms";
 const ABOUT: &str = "`latency_ms` of the requests of this kind or workload";
 /// The keys of a scenario that name metrics.
-const READERS: [&str; 5] = ["answer", "chart", "check", "comparison", "table"];
+const READERS: [&str; 6] = ["answer", "chart", "check", "comparison", "numbers", "table"];
 /// The keys within these that do not.
 const PROSE: [&str; 6] = ["name", "title", "caption", "label", "x_label", "y_label"];
 

@@ -105,6 +105,14 @@ pub struct Measurements {
 }
 
 impl Plan {
+    /// What slows a real disk down. Its syncs take their own time, so the simulator's default does not apply.
+    #[must_use]
+    pub fn real_disk(&self) -> seedbed_sim::DiskModel {
+        let mut disk = self.setup.disk.clone();
+        disk.sync = disk.sync.filter(|_| self.parts.describes_sync);
+        disk
+    }
+
     /// What the faults of a run with these keys and this length are drawn from: the `generators`, and then the workload's.
     #[must_use]
     pub fn generators_of(&self, keys: &Keys, duration: Duration) -> Vec<Generator> {

@@ -6,7 +6,7 @@ use seedbed_sim::fault::Selector;
 use seedbed_sim::network::Network;
 
 use super::layout::Layout;
-use crate::scenario::{CpuOf, CpuSpec, Exception, NetworkSpec, Scenario};
+use crate::scenario::{CpuOf, CpuSpec, DiskSpec, Exception, NetworkSpec, Scenario};
 
 /// What a plan must remember of its scenario to find the parts without effect.
 #[derive(Debug)]
@@ -17,6 +17,8 @@ pub struct Parts {
     /// The entries of `network.link` that set no link.
     pub(crate) unused_links: Vec<usize>,
     pub(crate) describes_network: bool,
+    pub(crate) describes_disk: bool,
+    pub(crate) describes_sync: bool,
     pub(crate) describes_cores: bool,
 }
 
@@ -27,6 +29,8 @@ impl Parts {
             fault_of,
             unused_links: unused_links(scenario, network),
             describes_network: scenario.network != NetworkSpec::default(),
+            describes_disk: scenario.disk != DiskSpec::default(),
+            describes_sync: scenario.disk.sync.is_some(),
             describes_cores: CpuSpec { step: None, ..scenario.cpu.clone() } != CpuSpec::default()
                 || scenario.class.iter().any(|class| class.cpu != CpuOf::default()),
         }

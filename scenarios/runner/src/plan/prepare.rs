@@ -144,7 +144,10 @@ impl Builder<'_> {
             seed: 0,
             disk: DiskModel {
                 write: self.distribution(disk.write.as_ref()),
-                sync: self.distribution(disk.sync.as_ref()),
+                // A disk without a time for its syncs needs no events.
+                sync: self
+                    .distribution(Some(&disk.sync_or_default()))
+                    .filter(|sync| !sync.longest().is_zero()),
                 throughput: disk.throughput.map(|rate| rate.0 / 8),
                 capacity: disk.capacity.map(|bytes| bytes.0),
                 is_blocking: disk.blocking,

@@ -86,6 +86,11 @@ pub trait Loader: Send + Sync {
         Err("this program loads no policies".into())
     }
 
+    /// Why runs are invalid, if they have changed state that the nodes' policies share since the first call.
+    fn change_of_shared_policy_state(&self) -> Option<String> {
+        None
+    }
+
     /// Must call `run` once, on this thread. That is one simulated run with loaded policies. `seed` returns the seed of its nodes.
     fn around_policy_run(&self, seed: &dyn Fn() -> u64, run: &mut dyn FnMut()) {
         let _ = seed;

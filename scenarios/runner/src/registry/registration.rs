@@ -28,6 +28,7 @@ use crate::plan::prepare::prepare;
 use crate::scenario::class::members;
 use crate::scenario::{ClassSpec, Scenario, Workload};
 use crate::workload::generators::Generators;
+use crate::workload::preload::PreloadPlan;
 use crate::workload::recorder;
 
 /// The [`Entry`] of a protocol.
@@ -129,7 +130,8 @@ impl<P: Subject> Registration<P> {
             model_remarks = remarks;
         }
         for (clients, generator) in plan.clients.iter_mut().zip(generators.iter()) {
-            clients.preloading = generator.preloading(&config);
+            clients.preloading =
+                generator.preloading(&config).map(|it| PreloadPlan::new(it, &plan.setup.disk));
         }
         if plan.clients.iter().any(|clients| clients.preloading.is_some()) {
             model_remarks.notes.push("Clients start once the data of `stored` are stored. A `workload.start` before that shortens the load.");

@@ -41,6 +41,10 @@ impl<P: Subject> Description<P> for WithPolicies<P> {
             None => self.protocol.around_run(seed, run),
         }
     }
+    fn change_of_shared_state(&self) -> Option<String> {
+        let of_policies = self.loader.as_ref().and_then(|loader| loader.change_of_shared_policy_state());
+        self.protocol.change_of_shared_state().or(of_policies)
+    }
     fn about(&self) -> &'static str {
         self.protocol.about()
     }

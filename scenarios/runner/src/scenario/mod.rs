@@ -19,6 +19,8 @@ mod report;
 mod script;
 mod workload;
 
+use std::collections::BTreeMap;
+
 use seedbed_contract::choice;
 use seedbed_contract::settings;
 use seedbed_contract::settings::{Bytes, Node, Probability, Problem, Rate, Spanned};
@@ -65,6 +67,8 @@ settings! {
         pub question: String = String::new(), in 0..=4000;
         /// The answer, with figures in braces that the report computes. Default: a sentence about the first chart.
         pub answer: Several<Spanned<AnswerSpec>> = Several::default();
+        /// Short names for numbers in `pieces/`, each with a figure as in `answer`, but without braces.
+        pub numbers: BTreeMap<String, Spanned<String>> = BTreeMap::new();
         /// Paragraphs below the main chart, such as assumptions and explanations.
         pub notes: Vec<String> = Vec::new(), in 0..=50;
         /// The protocol that runs: see `seedbed list`.
@@ -103,7 +107,7 @@ settings! {
         pub hunt: HuntSpec = HuntSpec::default();
         /// The bounds of `seedbed explore`.
         pub explore: ExploreSpec = ExploreSpec::default();
-        /// The checks that decide the exit code. Without any, all checks that the protocol declares do.
+        /// What must hold besides the protocol's safety checks. Some run must judge each of these.
         pub check: Vec<Check> = Vec::new(), in 0..=100;
         /// The keys that vary.
         pub sweep: Vec<Axis> = Vec::new(), in 0..=16;
@@ -116,8 +120,8 @@ settings! {
         pub quick: Assignments = Assignments::default();
         /// The policy for each decision of the protocol, such as `node = "mine.py:Mine"`, and its parameters in `params.KIND`.
         pub policy: PolicySpec = PolicySpec::default();
-        /// Whether the experiment also fails on a violation of a safety check that it does not name, and on a named check that
-        /// no run could judge.
+        /// Whether the experiment also fails if no check is exercised. Without `check`, it then also fails if no run could judge
+        /// one of the protocol's checks.
         pub strict: bool = false;
         /// The safety checks that are left out. Runs judge all others, also those that `check` does not name.
         pub(crate) unchecked: Vec<Unchecked> = Vec::new(), in 0..=100;
@@ -316,11 +320,11 @@ impl Cluster {
 }
 
 settings! {
-    /// The disks of the nodes. By default, they take no time.
+    /// The disks of the nodes. By default, only a sync takes time.
     pub struct DiskSpec {
         /// How long it takes to write a record or blob, or to read a blob.
         pub write: Option<Spanned<DistributionSpec>> = None;
-        /// How long a sync takes, which makes the written records durable.
+        /// How long a sync takes, which makes the written records durable. Default: 1 ms.
         pub sync: Option<Spanned<DistributionSpec>> = None;
         /// The bits that the disk reads or writes per second.
         pub throughput: Option<Rate> = None, in Rate(8)..=Rate::MAX;
@@ -330,6 +334,16 @@ settings! {
         pub blocking: bool = false;
         /// The probability that a sync fails, which stops the node.
         pub sync_error: Probability = Probability::NEVER;
+    }
+}
+
+impl DiskSpec {
+    /// The default of `sync`. Without any time between a write and its sync, no crash could show a reply that comes too early.
+    pub(crate) const SYNC: Duration = Duration::from_millis(1);
+
+    /// `sync`, or its default.
+    pub(crate) fn sync_or_default(&self) -> Spanned<DistributionSpec> {
+        self.sync.clone().unwrap_or_else(|| DistributionSpec::constant(Self::SYNC).into())
     }
 }
 

@@ -23,7 +23,7 @@ settings! {
 }
 
 impl AnswerSpec {
-    fn plain(text: String) -> Self {
+    pub(crate) fn plain(text: String) -> Self {
         Self { text, when: String::new() }
     }
 

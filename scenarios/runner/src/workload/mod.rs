@@ -12,7 +12,7 @@ mod latencies;
 pub mod later_commands;
 pub mod maelstrom;
 pub(crate) mod persistent;
-mod preload;
+pub(crate) mod preload;
 pub(crate) mod recorder;
 pub(crate) mod repeats;
 pub(crate) mod sessions;

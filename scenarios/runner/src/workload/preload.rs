@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use seedbed_contract::workload_keys::Preloading;
 use seedbed_contract::{Answer, CommandId, Dice, Duration, Life, Purpose, Subject, Time};
+use seedbed_sim::DiskModel;
 use seedbed_sim::fault::{Selector, identities};
 
 use super::client_target::ClientTarget;
@@ -24,6 +25,31 @@ const BACKOFF: Duration = Duration::from_millis(50);
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The number of answers of the system that a node needs to join it.
 const ANSWERS_TO_JOIN: u64 = 2;
+/// The share of their time for which the items keep the disks busy. Nodes get unequal shares, so the disks need some slack.
+const DISK_LOAD: f64 = 0.7;
+/// The share of the allowed backlog that the first items may take at once.
+const BURST_SHARE: f64 = 0.25;
+
+/// What a workload stores, and how fast. An overloaded node would refuse its data, which would then lie elsewhere, and move during the run.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PreloadPlan {
+    items: u64,
+    settling: Duration,
+    /// The number of items that come at once, and the time between the others.
+    burst: u64,
+    interval: Duration,
+}
+
+impl PreloadPlan {
+    pub(crate) fn new(preloading: Preloading, disk: &DiskModel) -> Self {
+        let Preloading { items, settling, writes, bytes, backlog_bytes } = preloading;
+        let of_write: u64 = disk.write.iter().chain(&disk.sync).map(|time| time.mean().as_nanos()).sum();
+        let busy_nanos = writes * of_write as f64 + disk.transfer(bytes as u64) as f64;
+        let burst = (BURST_SHARE * backlog_bytes as f64 / bytes) as u64;
+        let interval = if burst < WINDOW as u64 { (busy_nanos / DISK_LOAD) as u64 } else { 0 };
+        Self { items, settling, burst, interval: Duration::from_nanos(interval) }
+    }
+}
 
 #[derive(Clone, Debug)]
 pub(super) struct Preload {
@@ -42,6 +68,8 @@ struct Item {
     workload: usize,
     /// `None` for a question.
     number: Option<u64>,
+    /// The time until the next one may follow.
+    pause: Duration,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -56,11 +84,17 @@ impl Preload {
         let mut all = VecDeque::new();
         let mut longest = Duration::ZERO;
         for (workload, plan) in plans.iter().enumerate() {
-            let Some(Preloading { items, settling }) = plan.preloading else { continue };
-            all.extend((0..items).map(|number| Item { workload, number: Some(number) }));
+            let Some(PreloadPlan { items, settling, burst, interval }) = plan.preloading else { continue };
+            let pause =
+                |number: u64| if number >= burst && number + 1 < items { interval } else { Duration::ZERO };
+            all.extend((0..items).map(|number| Item {
+                workload,
+                number: Some(number),
+                pause: pause(number),
+            }));
             longest = longest.max(settling);
         }
-        let question = Item { number: None, ..*all.front()? };
+        let question = Item { number: None, pause: Duration::ZERO, ..*all.front()? };
         Some(Self {
             questions: vec![question; 2],
             items: all,
@@ -116,6 +150,7 @@ impl Preload {
         {
             let id = CommandId(self.next_id);
             self.next_id += 1;
+            self.not_before = now + item.pause;
             self.awaited.insert(id.0, Sent { item, at: now });
             let mut dice = Dice::new(&keys, CLIENTS, Life(0), id.0);
             let command = generators[item.workload]

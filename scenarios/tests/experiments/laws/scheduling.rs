@@ -281,7 +281,7 @@ fn under_push_binding_a_latency_adds_one_round_trip_to_each_task() {
         };
         let run = |latency: f64| {
             let keys = format!(
-                "network.latency = {}\nparams.binding = 'push'\n\
+                "network.latency = {}\ndisk.sync = '0s'\nparams.binding = 'push'\n\
                  workload = {{ kind = 'poisson', every = {}, start = '30s', count = 200, command.work = {work} }}",
                 duration(latency),
                 duration(mean / 0.8),

@@ -148,12 +148,15 @@ impl Guarantees {
     }
 
     pub(super) fn report(&self, findings: &mut Findings) {
+        if self.has_gaps {
+            return;
+        }
         findings.ratio("missed_own_writes", self.missed_own_writes as f64, self.reads as f64);
         findings.ratio("backward_reads", self.backward_reads as f64, self.reads as f64);
     }
 
     pub(super) fn warning(&self) -> Option<String> {
-        let warning = "`missed_own_writes` and `backward_reads` leave out some requests, whose replies the probe did not find";
+        let warning = "`missed_own_writes` and `backward_reads` have no value, because the probe did not find some replies";
         self.has_gaps.then(|| warning.into())
     }
 

@@ -361,6 +361,11 @@ impl Spreading {
 
     /// Censors the writes that some replica still lacks.
     pub(super) fn censor(&self, end: Time, findings: &mut Findings) {
+        if self.warning().is_some() {
+            ["visibility_ms", "spread_ms", "settle_ms"]
+                .into_iter()
+                .for_each(|metric| findings.withhold(metric));
+        }
         for write in self.writes.values() {
             let waited = end.since(write.at).as_millis_f64();
             (0..write.lacking).for_each(|_| findings.unfinished("visibility_ms", waited));

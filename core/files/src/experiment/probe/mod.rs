@@ -472,7 +472,7 @@ impl Probe<Files> for FilesProbe {
         let of_size = self.has_refused_nodes.then(|| {
             format!(
                 "the catalogue takes only the first {NODES_MAX} nodes that register. The others store no chunks, and `detection_ms` \
-                 leaves out their crashes: lower `cluster.nodes`"
+                 has no value: lower `cluster.nodes`"
             )
 });
         let of_disks = self.has_slow_chunk.then(|| SLOW_DISK.into());
@@ -808,6 +808,9 @@ impl FilesProbe {
         let Some(catalogue) = self.ledger.catalogue(1, view) else { return };
         self.has_refused_nodes =
             catalogue.layout().nodes.len() >= NODES_MAX && view.nodes() as usize > NODES_MAX;
+        if self.has_refused_nodes {
+            findings.withhold("detection_ms");
+        }
         let forgotten = self.ledger.forgotten_files(catalogue);
         self.has_destroyed_file = forgotten > 0;
         self.cases.files = forgotten as u64;

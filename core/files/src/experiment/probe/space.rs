@@ -144,6 +144,9 @@ impl Space {
         let may_share = config.chunking.as_ref().is_some_and(|chunking| chunking.deduplication().is_some());
         if !may_share && totals.parts > totals.chunks.len() {
             let warning = "files with equal seeds share their chunks, although deduplication is off: give each its own seed";
+            for metric in ["unique_bytes", "unique_chunks", "deduplication_ratio", "new_bytes"] {
+                findings.withhold(metric);
+            }
             self.warnings.push(warning.into());
         }
     }

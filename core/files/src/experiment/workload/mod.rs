@@ -130,9 +130,18 @@ impl CommandGenerator<Files> for Workload {
     }
 
     fn preloading(&self, config: &Config) -> Option<Preloading> {
+        let sizes = &self.load.sizes;
+        let mean = |of_size: fn(u64) -> u64| {
+            sizes.iter().map(|size| of_size(size.0) as f64).sum::<f64>() / sizes.len() as f64
+        };
+        let holders = config.code.map_or(config.parameters.copies, crate::code::Code::shards);
+        let share = (f64::from(holders) / f64::from(config.nodes)).min(1.0);
         self.load.stored.then(|| Preloading {
             items: self.files(),
             settling: config.parameters.heartbeat * HEARTBEATS_TO_REGISTER,
+            writes: share * mean(|size| size.div_ceil(crate::CHUNK as u64)),
+            bytes: share * mean(|size| size) / crate::code::needed(config.code) as f64,
+            backlog_bytes: crate::storage::inventory::STORING_MAX,
         })
     }
 

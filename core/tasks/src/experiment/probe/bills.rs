@@ -80,6 +80,12 @@ impl Bills {
             let least = busy.iter().copied().fold(most, f64::min);
             findings.number("imbalance", (most - least) * busy.len() as f64 / total);
         }
+        if self.lacks_some_watts() {
+            findings.withhold("energy_j");
+        }
+        if self.lacks_some_prices() {
+            ["cost_busy", "cost_live"].into_iter().for_each(|metric| findings.withhold(metric));
+        }
         for (bill, tariff) in self.workers() {
             if let Some(Watts { idle, busy }) = Watts::of(tariff) {
                 findings.add("energy_j", idle * bill.live_seconds + (busy - idle) * bill.busy_seconds);
@@ -91,16 +97,25 @@ impl Bills {
         }
     }
 
-    /// Says where a sum leaves out workers.
+    /// Says where a sum would leave out workers. A policy could then win by moving its work to those.
     pub(super) fn warnings(&self) -> impl Iterator<Item = &'static str> {
-        let is_partial = |has: fn(NodeTariff) -> bool| {
-            self.tariffs.iter().any(|tariff| has(*tariff)) && self.workers().any(|(_, tariff)| !has(tariff))
-        };
-        let of_watts = is_partial(|tariff| Watts::of(tariff).is_some())
-            .then_some("`energy_j` leaves out the workers whose class has no watts: set `busy_watts` for all, if only to 0");
-        let of_price = is_partial(|tariff| tariff.price.is_some())
-            .then_some("`cost_busy` and `cost_live` leave out the workers whose class has no `price`: set it for all, if only to 0");
+        let of_watts = self.lacks_some_watts()
+            .then_some("`energy_j` has no value, because the class of some workers has no watts: set `busy_watts` for all, if only to 0");
+        let of_price = self.lacks_some_prices()
+            .then_some("`cost_busy` and `cost_live` have no value, because the class of some workers has no `price`: set it for all, if only to 0");
         of_watts.into_iter().chain(of_price)
+    }
+
+    fn lacks_some_watts(&self) -> bool {
+        self.is_partial(|tariff| Watts::of(tariff).is_some())
+    }
+
+    fn lacks_some_prices(&self) -> bool {
+        self.is_partial(|tariff| tariff.price.is_some())
+    }
+
+    fn is_partial(&self, has: fn(NodeTariff) -> bool) -> bool {
+        self.tariffs.iter().any(|tariff| has(*tariff)) && self.workers().any(|(_, tariff)| !has(tariff))
     }
 
     /// The nodes that have been live workers since the warm-up.

@@ -1,7 +1,8 @@
-//! The condition `no-needless-failure`: finds tasks that fail although a sound worker could run them.
+//! Why tasks fail, and the condition `no-needless-failure`: whether one fails although a sound worker could run it.
 //!
 //! It relies on the notices and messages of the run, and not on what the hub notes of failures.
 
+use seedbed_contract::Findings;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 
 use super::WorldView;
@@ -26,6 +27,8 @@ pub(super) struct Failures {
     pub(super) found: Option<String>,
     /// Whether the scenario names the condition.
     pub(super) is_asked: bool,
+    /// The number of tasks that have failed for each cause.
+    causes: OrderedMap<&'static str, u64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -61,6 +64,12 @@ impl Failures {
         }
     }
 
+    pub(super) fn finish(&self, findings: &mut Findings) {
+        if let Some((cause, _)) = self.causes.iter().max_by_key(|(_, count)| **count) {
+            findings.word("task_failure_cause", *cause);
+        }
+    }
+
     fn assigned(&mut self, task: TaskId, who: Identity, scene: Scene<'_>) {
         let defect = scene.hub.capacity(who).and_then(Defect::of);
         if defect.is_none() && !self.misplaced.contains_key(&task) {
@@ -83,6 +92,17 @@ impl Failures {
         let Some(task) = scene.hub.task(id) else { return };
         // The hub gives up a task that seems to crash its workers.
         let is_lost_too_often = task.attempts >= task.spec.retries + LOSS_RETRIES_MAX;
+        let cause = match failure {
+            // The task that it depends on has a cause of its own, unless a user has cancelled it.
+            TaskFailure::Dependency(_) => None,
+            _ if scene.hub.has_lost_input(id) => Some("an input was lost for good"),
+            _ if is_lost_too_often => Some("its workers were lost more often than `retries` allows"),
+            TaskFailure::Unclaimed => Some("no worker could take it within `patience`"),
+            TaskFailure::Invalid(_) => Some("no answer was accepted within `retries`"),
+        };
+        if let Some(cause) = cause {
+            *self.causes.entry(cause).or_default() += 1;
+        }
         let how = match failure {
             TaskFailure::Unclaimed if !is_lost_too_often && !scene.hub.has_lost_input(id) => {
                 "for lack of a worker"

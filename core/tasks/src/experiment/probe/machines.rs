@@ -6,6 +6,7 @@ use seedbed_contract::{BAR_NODES_MAX, BARS_MAX, Bar, Ending, Findings, Lanes, No
 use super::WorldView;
 use super::bills::Bills;
 use super::utilisation::Utilisation;
+use super::warnings::withhold_times;
 use crate::cluster::{Cluster, How, hub_node};
 use crate::hub::time_sharing::OVERCOMMITMENT_MAX;
 use crate::hub::{CopyId, Hub, TaskId, UserId};
@@ -58,6 +59,11 @@ pub(super) struct CpuTime {
     pub(super) node: NodeId,
     pub(super) core_seconds: f64,
     pub(super) has_answered: bool,
+}
+
+/// The group of a user's bars in a Gantt chart.
+pub(crate) fn bar_group(user: UserId) -> String {
+    format!("user {}", user.0)
 }
 
 impl Order {
@@ -143,7 +149,8 @@ impl Machines {
                 self.warnings.insert(format!("a worker has reached its limit of {OVERCOMMITMENT_MAX} shared cores beyond its own, so further tasks wait"));
             }
             if computed_on != node {
-                self.warnings.insert("a job has spanned workers, and has shared only the CPU of the first one, so times may be too short".into());
+                self.warnings.insert("a job has spanned workers, and has shared only the CPU of the first one, so the times of tasks have no value".into());
+                withhold_times(findings);
             }
         }
         let is_charted = findings.bars.len() < BARS_MAX && findings.bar_nodes[&node].place < BAR_NODES_MAX;
@@ -205,7 +212,8 @@ impl Machines {
 
     pub(super) fn paused(&mut self, node: NodeId, now: Time, findings: &mut Findings) {
         if self.copies_on(node).any(|(_, running)| running.computed_on != node) {
-            self.warnings.insert("a job has spanned workers, and only a pause of the first one stops it, so times may be too short".into());
+            self.warnings.insert("a job has spanned workers, and only a pause of the first one stops it, so the times of tasks have no value".into());
+            withhold_times(findings);
         }
         self.utilisation.change(node, now, findings, |cores| cores.pause(now));
     }
@@ -260,7 +268,7 @@ fn bars(node: NodeId, running: &RunningCopy, to: Time, end: Ending, findings: &m
             from: running.from,
             to,
             label: running.order.label.clone(),
-            group: running.order.user.map_or_else(String::new, |user| format!("user {}", user.0)),
+            group: running.order.user.map_or_else(String::new, bar_group),
             end,
         });
     }

@@ -48,6 +48,7 @@ use workflows::Workflows;
 
 pub(crate) use bills::Watts;
 pub(crate) use failures::NO_NEEDLESS_FAILURE;
+pub(crate) use machines::bar_group;
 pub(crate) use runs::overlaps::ONE_RUN_AT_A_TIME;
 pub(crate) use tables::{checks, directions, metrics, replaceable_metrics, splittable};
 
@@ -176,8 +177,10 @@ impl Probe<Cluster> for ClusterProbe {
                     && !self.config.offers.is_time_shared
                     && let Some(worker) = view.state(node).and_then(Cluster::worker)
                     && let Some(cpu) = view.node_cpu(node)
+                    && let Some(warning) = warnings::of_revoked_copy(worker.spec(), cpu)
                 {
-                    self.model_warnings.extend(warnings::of_revoked_copy(worker.spec(), cpu));
+                    self.model_warnings.insert(warning);
+                    warnings::withhold_times(findings);
                 }
                 if let Some(copy) = self.machines.ended(node, copy, Some(how), view.now(), findings) {
                     self.tasks.spent(copy);
@@ -498,7 +501,10 @@ impl ClusterProbe {
             Notice::Resumed { .. } if self.deposed.contains(&node_id) => {}
             Notice::Resumed { .. } => self.resumed(hub, view, findings),
             Notice::Accepted { first, count } => {
-                self.model_warnings.extend(warnings::of_job(hub, *first, *count));
+                if let Some(warning) = warnings::of_job(hub, *first, *count) {
+                    self.model_warnings.insert(warning);
+                    findings.withhold("job_response_s");
+                }
                 self.workflows.arrive(*first, *count, hub, &self.tasks, now, findings);
             }
             Notice::Task { task, stage } => self.moved(*task, *stage, hub, now, findings),
@@ -665,6 +671,7 @@ impl ClusterProbe {
         self.cut_off_lines(view, findings);
         self.tasks.cut_off(now, findings);
         self.roster.finish(now, findings);
+        self.failures.finish(findings);
         if self.tasks.has_unverified() {
             self.unjudged
                 .insert("accepted-answers-are-right", "only the right answers of `stand-in` are known");

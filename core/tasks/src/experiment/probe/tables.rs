@@ -123,7 +123,8 @@ pub(crate) fn replaceable_metrics() -> Vec<Metric> {
     ];
     let metrics =
         super::overrides::metrics().into_iter().chain(super::bills::METRICS).chain(super::jobs::METRICS);
-    metrics.chain(super::queues::METRICS).chain(shares).collect()
+    let cause = Metric::word("task_failure_cause", "the most common reason why a task failed");
+    metrics.chain(super::queues::METRICS).chain(shares).chain([cause]).collect()
 }
 
 /// The metrics that a scenario can ask for as `NAME_METRIC`.

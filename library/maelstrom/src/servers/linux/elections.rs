@@ -218,9 +218,11 @@ impl Elections {
             warn_of_results(findings, Leadership::DEGRADED_WARNING.into());
         }
         if self.has_seen_rivals && !self.can_step_down {
-            let text = "no pattern shows that a leader steps down, so `split_brain_ms` and `unavailable_ms` may be too long: add \
+            let text = "no pattern shows that a leader steps down, so the times with two leaders or none are unknown: add \
                         one for `follower`";
             warn_of_results(findings, text.into());
+            let spoilt = METRICS.into_iter().filter(|metric| *metric != Leadership::ELECTION);
+            spoilt.for_each(|metric| findings.withhold(metric.name));
         }
     }
 }

@@ -180,13 +180,6 @@ impl Step<'_> {
         }
         self.life.starts += 1;
         self.server.doubts.iter().for_each(warn);
-        let patterns = self.server.never.iter().chain(self.server.roles.iter().map(|sign| &sign.pattern));
-        for pattern in patterns.filter(|pattern| pattern.seems_a_regular_expression()) {
-            let text = pattern.text();
-            warn(format!(
-                "the pattern {text:?} is read as plain text with `*`, and not as a regular expression"
-            ));
-        }
         let seed = fingerprint(&(self.life.seed, self.life.starts));
         if let Err(failure) = self.host.machine.start(self.server.command(), seed, self.server.variation) {
             return self.end(&failure);

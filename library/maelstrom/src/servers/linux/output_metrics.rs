@@ -228,7 +228,7 @@ impl OutputMeter {
     }
 
     pub(super) fn finish(&self, findings: &mut Findings) {
-        for (name, Tally { metric, lines, first_unreadable, .. }) in &self.0 {
+        for (name, Tally { metric, series, lines, first_unreadable, .. }) in &self.0 {
             if metric.yields == MetricKind::Number {
                 findings.number(name, *lines as f64);
             }
@@ -236,8 +236,9 @@ impl OutputMeter {
                 let why = "Print plain numbers such as 1560, -0.5 or 1.5e3, all in one unit";
                 warn_of_results(
                     findings,
-                    format!("`{name}` leaves out values that it cannot read, such as {text:?}. {why}"),
+                    format!("`{name}` has no value, because it cannot read some, such as {text:?}. {why}"),
                 );
+                [*name, *series].into_iter().for_each(|metric| findings.withhold(metric));
             } else if *lines == 0 {
                 warn_of_omission(findings, no_line_warning(name));
             }

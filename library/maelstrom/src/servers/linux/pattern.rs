@@ -29,6 +29,12 @@ impl Pattern {
         if text.split('*').any(|part| part.trim() == TERM) {
             return Err("`{term}` would take any number of a line: write the word that stands beside it");
         }
+        // It would match nothing, and a check of it would hold.
+        if seems_a_regular_expression(&text) {
+            return Err(
+                "a pattern is plain text with `*`, and not a regular expression: write a list of patterns for alternatives",
+            );
+        }
         Ok(Self { text })
     }
 
@@ -38,15 +44,6 @@ impl Pattern {
 
     pub(super) fn has_term(&self) -> bool {
         self.text.contains(TERM)
-    }
-
-    pub(super) fn seems_a_regular_expression(&self) -> bool {
-        let has_alternatives =
-            self.text.contains('|') && !self.text.contains(" |") && !self.text.contains("| ");
-        has_alternatives
-            || self.text.starts_with('^')
-            || self.text.ends_with('$')
-            || [".*", ".+", "\\", "[0-9]"].iter().any(|sign| self.text.contains(sign))
     }
 
     /// Each part between stars takes its earliest place, which leaves most room for the others.
@@ -80,6 +77,21 @@ fn number_between<'a>(line: &'a str, before: &str, after: &str) -> Option<(u64, 
     })
 }
 
+/// Logs also have `|` between their fields, and dots in addresses and after "Starting", so those are no signs.
+fn seems_a_regular_expression(text: &str) -> bool {
+    let has_fields =
+        text.starts_with('|') || text.ends_with('|') || text.contains(" |") || text.contains("| ");
+    let has_any_letter = [".*", ".+"]
+        .iter()
+        .flat_map(|sign| text.match_indices(sign))
+        .any(|(at, _)| !text[..at].ends_with(|before: char| before.is_ascii_digit() || before == '.'));
+    text.contains('|') && !has_fields
+        || has_any_letter
+        || text.starts_with('^')
+        || text.ends_with('$')
+        || ["\\d", "\\s", "\\w", "\\.", "\\[", "\\(", "[0-9]"].iter().any(|sign| text.contains(sign))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -101,8 +113,12 @@ mod tests {
     #[test]
     fn doubtful_patterns_are_noticed() {
         assert!(Pattern::new("leader*{term}".into()).is_err());
-        let is_regular = |text: &str| Pattern::new(text.into()).unwrap().seems_a_regular_expression();
+        let is_regular = |text: &str| Pattern::new(text.into()).is_err();
         assert!(["ERROR|FATAL", "^PANIC", "ERROR.*5", r"term (\d+)"].into_iter().all(is_regular));
-        assert!(!["INFO | leader", "state*leader", "[leader]"].into_iter().any(is_regular));
+        assert!(
+            !["INFO | leader", "|ERROR|", "state*leader", "[leader]", "10.0.0.* lost", "Starting...*failed"]
+                .into_iter()
+                .any(is_regular)
+        );
     }
 }

@@ -9,7 +9,7 @@ use seedbed_contract::Duration;
 use seedbed_contract::distribution::Files;
 use seedbed_contract::settings::{Problem, Spanned};
 use seedbed_runner::registry::servers::NodeSpec;
-use seedbed_tracer::{HOME, Layout, OWN_FOLDERS, Variation};
+use seedbed_tracer::{HOME, Layout, NameDurability, OWN_FOLDERS, Variation};
 
 use super::beside::{Beside, Copies};
 use super::clocks::read_date;
@@ -173,7 +173,11 @@ fn has_only_names(path: &Path) -> bool {
 
 fn layout(params: &Params, values: &Placeholders, beside: Beside<'_>) -> Result<Layout, Problem> {
     let mut layout = Layout::default();
-    layout.loses_unsynced_names = params.lose_unsynced_names;
+    layout.names = match params.lose_unsynced_names {
+        None => NameDurability::Ext4,
+        Some(true) => NameDurability::Posix,
+        Some(false) => NameDurability::AtOnce,
+    };
     for folder in &params.folders {
         let path = PathBuf::from(values.fill(folder));
         if !path.is_absolute() || !has_only_names(&path) {

@@ -128,8 +128,8 @@ impl DependencyStore {
         let is_variable = |it: &Observation| it.question == QueryKind::Variable && it.is_direct;
         if is_variable(&observation) && known.iter().any(|it| is_variable(it) && it.name == observation.name)
         {
-            self.warnings.push(format!(
-                "the runs have read two values of {}, so the results mix two experiments",
+            self.problem.get_or_insert(format!(
+                "the runs have read two values of {}, so the results would mix two experiments",
                 observation.describe_subject()
             ));
         }

@@ -92,7 +92,11 @@ impl<'a> Remote<'a> {
         }
         let guest_folder = experiment.workers.as_ref().map(|workers| workers.scenario_folder());
         let sent = SentExperiment {
-            text: crate::experiment::copy::for_workers(&experiment.text, experiment.copy_of.is_some()),
+            text: crate::experiment::copy::for_workers(
+                &experiment.text,
+                experiment.copy_of.is_some(),
+                experiment.has_earlier_defaults,
+            ),
             path: experiment.path.clone().into(),
             folder: guest_folder.unwrap_or(Path::new("")).into(),
             files: BTreeMap::new(),

@@ -17,7 +17,7 @@ use crate::plan::metrics::THROUGHPUT;
 const CANDIDATE_ROLE: &str = "candidate";
 const DOWN_ROLE: &str = "down";
 
-const NO_FOLLOWER_WARNING: &str = "nodes have led, but no other node has ever named a leader, so none counts as reaching a majority: report whom each node follows";
+const NO_FOLLOWER_WARNING: &str = "nodes have led, but no other node has ever named a leader, so availability and failover are unknown: report whom each node follows";
 
 /// The time within which a follower is expected to name its leader, unless a fault prevents it.
 const LEADER_DISCOVERY_TIME: Duration = Duration::from_secs(1);
@@ -450,6 +450,8 @@ impl ElectionTracker {
                 && self.leadership.effective().is_none()
             {
                 warn_of_results(findings, NO_FOLLOWER_WARNING.into());
+                let measured = Leadership::OF_REACH.into_iter().filter(|it| metric_set.has_metric(it.name));
+                measured.for_each(|metric| findings.withhold(metric.name));
             }
         }
     }

@@ -271,14 +271,6 @@ impl Successes {
                     format!("no `{name}` has succeeded{since}. The last one: {reason}")
                 });
                 findings.evidence.entry(SERVED.name).or_insert_with(|| vec![*id]);
-            } else if self.has_stalled(name, kind) {
-                // In whole seconds, so that the runs of an experiment share the warning.
-                let seconds = kind.answered_at.0.div_ceil(Duration::from_secs(1).as_nanos());
-                let text = format!(
-                    "no `{name}` succeeds after {seconds}s: the later ones fail, or still wait at the end. The servers are \
-                     overloaded or stuck"
-                );
-                warn_of_results(findings, text);
             }
         }
         self.warn_of_figures(findings);
@@ -295,8 +287,9 @@ impl Successes {
         }
         let waiting = self.open.len() as u64;
         if waiting > FAILURES_MIN && waiting * WAITING_ONE_IN >= self.requests {
-            let text = "a quarter of the requests or more still wait at the end. If a queue grows, they are the slowest, and \
-                        even the median is too low: set `workload.stop` well before the end of the run";
+            let text = "a quarter of the requests or more still wait at the end. If a queue grows, they are the slowest, so \
+                        the latency is unknown: set `workload.stop` well before the end of the run";
+            findings.withhold("latency_ms");
             warn_of_results(findings, text.into());
         }
     }
@@ -311,6 +304,13 @@ impl Successes {
         }
         if self.kinds.is_empty() {
             return Some("no request was sent".into());
+        }
+        if let Some((name, kind)) = self.kinds.iter().find(|(name, kind)| self.has_stalled(name, kind)) {
+            // In whole seconds, so that the runs of an experiment share the reason.
+            let seconds = kind.answered_at.0.div_ceil(Duration::from_secs(1).as_nanos());
+            return Some(format!(
+                "no `{name}` succeeds after {seconds}s: the later ones fail, or still wait at the end. The servers are overloaded or stuck"
+            ));
         }
         // Replicas may serve right through a fault. A workload that has stopped before it has no say, unless all have.
         let is_unserved = |kind: &Kind| kind.last_success <= self.last_strike;

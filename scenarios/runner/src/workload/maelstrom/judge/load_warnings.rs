@@ -77,8 +77,9 @@ impl Judge {
         if let Some(percent) = unexplained_percentage(&queued, 1) {
             let reason = commonest_trouble(&queued);
             warn(format!(
-                "at least {percent} % of the requests queue within the client program, which counts as latency: {reason}"
+                "at least {percent} % of the requests queue within the client program, so the servers' latency is unknown: {reason}"
             ));
+            findings.withhold("latency_ms");
         }
     }
 }

@@ -109,7 +109,7 @@ def difference(ours, theirs):
 def is_withheld(value, results):
     """Whether the run has left a figure empty, and has said so. The raw tables still give the wrong one."""
     is_empty = value is None or (isinstance(value, Samples) and not value.values and not value.censored)
-    return is_empty and any("no value" in warning for warning in results.warnings)
+    return is_empty and any("no value" in warning or "equal seeds" in warning for warning in results.warnings)
 
 
 def compare(folder, core, draw, by_hand=None, laws=(), parts=None):

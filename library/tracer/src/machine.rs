@@ -48,7 +48,7 @@ pub enum Event {
     /// The program stands still for a moment between two calls that change files, so that a crash can strike there. The number is
     /// the same for like calls on like paths.
     BetweenChanges(u16),
-    /// A power failure has undone these changes of names, which are in their order. See [`Layout::loses_unsynced_names`].
+    /// A power failure has undone these changes of names, which are in their order. See [`Layout::names`].
     UndidNames(Vec<String>),
 }
 

@@ -123,7 +123,7 @@ mod tests {
         }
         counts.count_failure(RequestOutcome::TimedOut, "timed out");
         // The euro sign has three bytes.
-        assert_eq!(counts.failures[&"€".repeat(66)], 1);
+        assert_eq!(counts.failures[&("€".repeat(66) + "…")], 1);
         assert_eq!(counts.failures[OTHER_REASONS], 9);
         assert_eq!(counts.failures["timed out"], 1);
     }

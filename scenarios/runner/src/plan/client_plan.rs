@@ -6,7 +6,7 @@ use seedbed_contract::{Duration, NodeId};
 use seedbed_sim::distribution::Distribution;
 use seedbed_sim::fault::Selector;
 
-use crate::workload::preload::PreloadPlan;
+use super::preload_plan::PreloadPlan;
 
 /// The workload, ready.
 #[derive(Clone, Debug)]

@@ -11,6 +11,7 @@ pub(crate) mod maelstrom;
 pub(crate) mod metrics;
 pub(crate) mod network_metrics;
 pub(crate) mod parts;
+pub(crate) mod preload_plan;
 pub(crate) mod prepare;
 mod request_nodes;
 pub(crate) mod splits;

@@ -24,11 +24,11 @@ use crate::execution::driver::Driver;
 use crate::execution::elections::metric_set::ElectionMetricSet;
 use crate::execution::prepared_run::{NO_REAL_ENGINE, PreparedRun};
 use crate::execution::ready::Ready;
+use crate::plan::preload_plan::PreloadPlan;
 use crate::plan::prepare::prepare;
 use crate::scenario::class::members;
 use crate::scenario::{ClassSpec, Scenario, Workload};
 use crate::workload::generators::Generators;
-use crate::workload::preload::PreloadPlan;
 use crate::workload::recorder;
 
 /// The [`Entry`] of a protocol.

@@ -12,7 +12,7 @@ mod latencies;
 pub mod later_commands;
 pub mod maelstrom;
 pub(crate) mod persistent;
-pub(crate) mod preload;
+mod preload;
 pub(crate) mod recorder;
 pub(crate) mod repeats;
 pub(crate) mod sessions;

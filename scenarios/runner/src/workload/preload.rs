@@ -5,9 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use seedbed_contract::workload_keys::Preloading;
 use seedbed_contract::{Answer, CommandId, Dice, Duration, Life, Purpose, Subject, Time};
-use seedbed_sim::DiskModel;
 use seedbed_sim::fault::{Selector, identities};
 
 use super::client_target::ClientTarget;
@@ -15,41 +13,15 @@ use super::clients::CLIENTS;
 use super::generators::Generators;
 use super::recorder::Recorder;
 use crate::plan::client_plan::ClientPlan;
+use crate::plan::preload_plan::{PreloadPlan, WINDOW};
 
 /// Its commands have the IDs from here on, which no workload reaches.
 const FIRST_ID: u64 = 1 << 45;
-/// Maximum number of commands that wait for a reply.
-const WINDOW: usize = 256;
 const BACKOFF: Duration = Duration::from_millis(50);
 /// A node that crashes does not answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The number of answers of the system that a node needs to join it.
 const ANSWERS_TO_JOIN: u64 = 2;
-/// The share of their time for which the items keep the disks busy. Nodes get unequal shares, so the disks need some slack.
-const DISK_LOAD: f64 = 0.7;
-/// The share of the allowed backlog that the first items may take at once.
-const BURST_SHARE: f64 = 0.25;
-
-/// What a workload stores, and how fast. An overloaded node would refuse its data, which would then lie elsewhere, and move during the run.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct PreloadPlan {
-    items: u64,
-    settling: Duration,
-    /// The number of items that come at once, and the time between the others.
-    burst: u64,
-    interval: Duration,
-}
-
-impl PreloadPlan {
-    pub(crate) fn new(preloading: Preloading, disk: &DiskModel) -> Self {
-        let Preloading { items, settling, writes, bytes, backlog_bytes } = preloading;
-        let of_write: u64 = disk.write.iter().chain(&disk.sync).map(|time| time.mean().as_nanos()).sum();
-        let busy_nanos = writes * of_write as f64 + disk.transfer(bytes as u64) as f64;
-        let burst = (BURST_SHARE * backlog_bytes as f64 / bytes) as u64;
-        let interval = if burst < WINDOW as u64 { (busy_nanos / DISK_LOAD) as u64 } else { 0 };
-        Self { items, settling, burst, interval: Duration::from_nanos(interval) }
-    }
-}
 
 #[derive(Clone, Debug)]
 pub(super) struct Preload {

@@ -17,9 +17,11 @@ pub(super) struct Case {
 impl Case {
     /// It has honest workers, and ends when all is done.
     pub(super) fn run(nodes: u32, keys: &str) -> Self {
+        // The formulas of the laws have no time for the hub's syncs.
+        let disk = if keys.contains("disk.sync") { "" } else { "disk.sync = '0s'\n" };
         let text = format!(
             "protocol = 'tasks'\ncluster.nodes = {nodes}\nrun = {{ duration = '300d', end_when = 'all-done' }}\n\
-             policy.trust = 'none'\n{keys}"
+             policy.trust = 'none'\n{disk}{keys}"
         );
         let findings = findings(&text, &[]);
         assert!(findings.violations.is_empty(), "{:?} in\n{text}", findings.violations);
@@ -281,7 +283,7 @@ fn under_push_binding_a_latency_adds_one_round_trip_to_each_task() {
         };
         let run = |latency: f64| {
             let keys = format!(
-                "network.latency = {}\ndisk.sync = '0s'\nparams.binding = 'push'\n\
+                "network.latency = {}\nparams.binding = 'push'\n\
                  workload = {{ kind = 'poisson', every = {}, start = '30s', count = 200, command.work = {work} }}",
                 duration(latency),
                 duration(mean / 0.8),

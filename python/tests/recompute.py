@@ -106,10 +106,26 @@ def difference(ours, theirs):
     return None if is_same else f"{ours} against {theirs}"
 
 
-def is_withheld(value, results):
-    """Whether the run has left a figure empty, and has said so. The raw tables still give the wrong one."""
+TIMES_OF_TASKS = (
+    *("makespan_s", "wait_s", "response_s", "slowdown", "late", "late_share", "slr", "speedup", "efficiency"),
+    *("utilisation", "energy_j", "cost_busy", "cost_live"),
+)
+# Words of each warning that leaves figures empty, and the endings of their names.
+WITHHELD = {
+    "the times of tasks have no value": TIMES_OF_TASKS,
+    "`job_response_s` has no value": ("job_response_s",),
+    "`energy_j` has no value": ("energy_j",),
+    "`cost_live` have no value": ("cost_busy", "cost_live"),
+    "`spread_ms` have no value": ("visibility_ms", "spread_ms", "settle_ms"),
+    "equal seeds": ("unique_bytes", "unique_chunks", "deduplication_ratio", "new_bytes"),
+}
+
+
+def is_withheld(metric, value, results):
+    """Whether the run has left this figure empty, and has said so. The raw tables still give the wrong one."""
     is_empty = value is None or (isinstance(value, Samples) and not value.values and not value.censored)
-    return is_empty and any("no value" in warning or "equal seeds" in warning for warning in results.warnings)
+    warnings = " ".join(results.warnings)
+    return is_empty and any(words in warnings and metric.endswith(endings) for words, endings in WITHHELD.items())
 
 
 def compare(folder, core, draw, by_hand=None, laws=(), parts=None):
@@ -129,7 +145,7 @@ def compare(folder, core, draw, by_hand=None, laws=(), parts=None):
         try:
             for metric, value in reported(results).items():
                 seen[metric].add(repr(vars(value) if isinstance(value, Samples) else value))
-                if metric not in functions or is_withheld(value, results):
+                if metric not in functions or is_withheld(metric, value, results):
                     continue
                 theirs = functions[metric](run)
                 ours = lower_bound(results, metric) if value is None and not pd.isna(theirs) else value

@@ -148,6 +148,12 @@ def test_shared_state_is_an_error_and_a_misspelt_hook_gives_a_warning(folder):
     assert "did you mean `on_result`" in warnings
 
 
+def test_shared_state_is_also_an_error_on_the_real_engine(folder):
+    write(folder, f"seen = []\n{CHOOSE}self.seen.append(task.id); return workers[0]", FEW_TASKS)
+    results = folder.run("--no-report", "--engine", "real", code=2)
+    assert "the class attribute `Mine.seen`" in "\n".join(results.warnings)
+
+
 def test_placement_may_not_change_its_state(folder):
     body = """
         def __init__(self):

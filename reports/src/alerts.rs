@@ -13,15 +13,19 @@ use crate::{CheckRole, CheckVerdict, Verdicts, markdown};
 /// The maximum number of checks that the opening names. The table of checks has all.
 const CHECKS_NAMED_MAX: usize = 6;
 
-/// The rows of `checks.csv` that fail an experiment because other checks were never judged.
-const GAP_ROWS: [&str; 2] = ["judged", "strict"];
 const NEVER_JUDGED: &str = "was judged in no run";
 
-/// The section of a report that has the details of a check, and the file with the same.
-type Details = (&'static str, &'static str);
-const VIOLATIONS: Details = ("violations", "violations.csv");
-const OTHER_VIOLATIONS: Details = ("other-violations", "run_verdicts.csv");
-const CHECKS: Details = ("checks", "verdicts.csv");
+/// Where the details of a check are.
+#[derive(Clone, Copy, Debug)]
+struct Details {
+    /// The section of a report.
+    section: &'static str,
+    file: &'static str,
+}
+
+const VIOLATIONS: Details = Details { section: "violations", file: "violations.csv" };
+const OTHER_VIOLATIONS: Details = Details { section: "other-violations", file: "run_verdicts.csv" };
+const CHECKS: Details = Details { section: "checks", file: "verdicts.csv" };
 
 /// The first lines of a page about some runs. Both lists are empty if all is well.
 #[derive(Debug)]
@@ -47,9 +51,8 @@ impl Alerts {
     pub(crate) fn new(data: &Data<'_>, verdicts: &Verdicts, shown: &[&str]) -> Self {
         let experiment = data.experiment;
         let named = experiment.checks.iter().map(|check| verdicts.of(check));
-        let (of_gaps, checks): (Vec<CheckVerdict>, Vec<CheckVerdict>) = named
-            .chain(verdicts.others().cloned())
-            .partition(|check| GAP_ROWS.contains(&check.check.as_str()));
+        let (of_gaps, checks): (Vec<CheckVerdict>, Vec<CheckVerdict>) =
+            named.chain(verdicts.others().cloned()).partition(CheckVerdict::is_of_gaps);
         let fails_for_gaps = of_gaps.iter().any(|row| row.violated > 0);
         let earlier_violations = verdicts.violations();
         let failed = |check: &CheckVerdict| {
@@ -103,7 +106,8 @@ impl Alerts {
         if self.has_failed() {
             put!(line, "<p class=\"verdict bad\">{}: ", heading);
             for (nth, FailedCheck { name, how, details }) in self.named().iter().enumerate() {
-                let (gap, target) = (if nth == 0 { "" } else { "; " }, section.unwrap_or(details.0));
+                let gap = if nth == 0 { "" } else { "; " };
+                let target = section.unwrap_or(details.section);
                 put!(line, "{}<a href=\"#{}\"><code>{}</code></a> {}", gap, target, name, prose(how));
             }
             put!(line, "{}.</p>\n", self.rest());
@@ -113,7 +117,7 @@ impl Alerts {
 
     pub(crate) fn failed_as_markdown(&self) -> Option<String> {
         let link = |FailedCheck { name, how, details }: &FailedCheck| {
-            format!("[{}]({}) {}", crate::grid::markdown_text(name), details.1, markdown::prose(how))
+            format!("[{}]({}) {}", crate::grid::markdown_text(name), details.file, markdown::prose(how))
         };
         let links: Vec<String> = self.named().iter().map(link).collect();
         self.has_failed().then(|| format!("**{}:** {}{}.", self.heading, links.join("; "), self.rest()))
@@ -148,7 +152,8 @@ fn without_verdict(runs: &[Run]) -> Option<String> {
 
 /// Each point is judged alone, so that the others cannot hide it.
 fn much_censored(data: &Data<'_>, metrics: &[&str]) -> Option<String> {
-    let (points, all) = (data.points(), Vec::from_iter(&data.experiment.runs));
+    let points = data.points();
+    let all = Vec::from_iter(&data.experiment.runs);
     let is_much = |Censored { count, all, .. }| censored::is_much(count, all);
     let mut counts = Vec::new();
     for metric in metrics.iter().filter(|it| points.values().any(|runs| is_much(data.censored(it, runs).1))) {

@@ -115,6 +115,11 @@ impl CheckVerdict {
         }
     }
 
+    /// Whether it is no check, but the row of `checks.csv` that fails an experiment because checks were never judged.
+    pub(crate) fn is_of_gaps(&self) -> bool {
+        ["judged", "strict"].contains(&self.check.as_str())
+    }
+
     /// Whether nobody has asked for it, and nothing is wrong with it. Such checks share their lines.
     pub(crate) fn is_routine(&self) -> bool {
         (self.implied || self.role == CheckRole::Unnamed)
@@ -125,8 +130,10 @@ impl CheckVerdict {
 /// How many checks came to each result: `7 held, 2 broken as expected`. Other safety checks are counted apart only if one of
 /// them needs attention.
 pub(crate) fn results(checks: &[Check], verdicts: &Verdicts) -> String {
-    let named: Vec<CheckResult> = verdicts.shown(checks).map(|check| verdicts.of(check).result()).collect();
-    let others: Vec<CheckResult> = verdicts.others().map(CheckVerdict::result).collect();
+    let result = |check: &CheckVerdict| (!check.is_of_gaps()).then(|| check.result());
+    let named: Vec<CheckResult> =
+        verdicts.shown(checks).filter_map(|check| result(&verdicts.of(check))).collect();
+    let others: Vec<CheckResult> = verdicts.others().filter_map(result).collect();
     if named.is_empty() || verdicts.others().all(CheckVerdict::is_routine) {
         counted(&[named, others].concat())
     } else {

@@ -31,6 +31,14 @@ impl Kind {
             Self::Commands => "commands",
         }
     }
+
+    /// The metric that says how long each took.
+    const fn duration(self) -> &'static str {
+        match self {
+            Self::Tasks => "response_s",
+            Self::Commands => "latency_ms",
+        }
+    }
 }
 
 /// The work of one kind in some runs.
@@ -40,10 +48,24 @@ struct Work {
     failed: f64,
     cancelled: f64,
     open: f64,
+    /// The part of `open` that a healthy run leaves, too.
+    under_way: f64,
 }
 
 impl Work {
     fn of<'e>(kind: Kind, data: &Data<'e>, runs: &[&'e Run]) -> Self {
+        let under_way = |run: &&'e Run| {
+            let work = Self::counted(kind, data, &[run]);
+            // What has waited for longer than any finished request is stuck, however little it is.
+            let stuck =
+                if work.open < work.all { data.count_overdue(run, kind.duration()) } else { work.open };
+            (work.open - stuck).clamp(0.0, OPEN_PER_RUN_MAX)
+        };
+        Self { under_way: runs.iter().map(under_way).sum(), ..Self::counted(kind, data, runs) }
+    }
+
+    /// Without `under_way`.
+    fn counted<'e>(kind: Kind, data: &Data<'e>, runs: &[&'e Run]) -> Self {
         let total = |name: &str| {
             let number = |run: &&'e Run| match data.value(run, name) {
                 Value::Number(number) => *number,
@@ -58,12 +80,13 @@ impl Work {
                 let failed = total("failed_tasks") + total("purged");
                 // Unlike the other counts, `open` includes the tasks of a warm-up.
                 let open = total("open").min(all - total("validated") - failed - cancelled).max(0.0);
-                Self { all, failed, cancelled, open }
+                Self { all, failed, cancelled, open, under_way: 0.0 }
             }
             Kind::Commands => Self {
                 all: total("commands"),
                 failed: total("failed"),
                 cancelled: 0.0,
+                under_way: 0.0,
                 // The clients' metric has its longer name if the protocol has taken the short one.
                 open: total(if data.metric("open_commands").is_some() { "open_commands" } else { "open" }),
             },
@@ -75,24 +98,28 @@ impl Work {
     }
 
     /// The part that could hide behind these metrics. A count of failures hides open work, but no failures.
-    fn hidden_by(mut self, metrics: &[&str], kind: Kind) -> Self {
+    fn hidden_by(mut self, metrics: &[&str]) -> Self {
         for metric in metrics {
             match *metric {
                 "failed" | "failed_tasks" | "purged" | "workflows_failed" => self.failed = 0.0,
                 "cancelled" => self.cancelled = 0.0,
-                "open" | "open_commands" => self.open = 0.0,
+                "open" | "open_commands" => (self.open, self.under_way) = (0.0, 0.0),
                 _ => {}
             }
-        }
-        if matches!(kind, Kind::Commands) {
-            self.open = (self.open - OPEN_PER_RUN_MAX).max(0.0);
         }
         self
     }
 
-    fn is_notable(&self, kind: Kind, runs: usize) -> bool {
-        let is_much_open =
-            self.open >= OPEN_SHARE_MIN * self.all && self.open > OPEN_PER_RUN_MAX * runs as f64;
+    /// The share that counts against a side. A slower side has more commands under way, and has dropped none of them.
+    fn dropped_share(mut self, kind: Kind) -> Option<f64> {
+        if matches!(kind, Kind::Commands) {
+            self.open -= self.under_way;
+        }
+        self.unfinished_share()
+    }
+
+    fn is_notable(&self, kind: Kind) -> bool {
+        let is_much_open = self.open - self.under_way >= OPEN_SHARE_MIN * self.all;
         // Failed commands have their own sentence, with the reason.
         let is_much_dropped =
             matches!(kind, Kind::Tasks) && self.failed + self.cancelled >= DROPPED_SHARE_MIN * self.all;
@@ -110,17 +137,29 @@ impl Work {
     }
 }
 
-/// The share of its work that each run has not finished, with its seed. It is empty unless one of `metrics` is a figure of a whole run.
-pub(crate) fn shares<'e>(metrics: &[&str], data: &Data<'e>, runs: &[&'e Run]) -> Vec<(u64, f64)> {
+/// The unfinished work of one side of a comparison.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Shares {
+    /// The share that counts against each run, with its seed.
+    pub(crate) of_runs: Vec<(u64, f64)>,
+    /// The share of all runs together, as the other sentences of a report give it.
+    pub(crate) pooled: f64,
+}
+
+/// The shares are empty unless one of `metrics` is a figure of a whole run.
+pub(crate) fn shares<'e>(metrics: &[&str], data: &Data<'e>, runs: &[&'e Run]) -> Shares {
     if !metrics.iter().any(|metric| is_of_whole_run(metric, data)) {
-        return Vec::new();
+        return Shares::default();
     }
-    let of_run = |run: &&'e Run| {
-        let shares = [Kind::Tasks, Kind::Commands]
-            .map(|kind| Work::of(kind, data, &[run]).hidden_by(metrics, kind).unfinished_share());
-        Some((run.seed, shares.into_iter().flatten().reduce(f64::max)?))
+    let larger_share = |runs: &[&'e Run], share: fn(Work, Kind) -> Option<f64>| {
+        let of_kind = |kind| share(Work::of(kind, data, runs).hidden_by(metrics), kind);
+        [Kind::Tasks, Kind::Commands].into_iter().filter_map(of_kind).reduce(f64::max)
     };
-    runs.iter().filter_map(of_run).collect()
+    let of_run = |run: &&'e Run| Some((run.seed, larger_share(&[run], Work::dropped_share)?));
+    Shares {
+        of_runs: runs.iter().filter_map(of_run).collect(),
+        pooled: larger_share(runs, |work, _| work.unfinished_share()).unwrap_or_default(),
+    }
 }
 
 /// A metric with many values in a run has censored ones for its unfinished work instead.
@@ -146,10 +185,10 @@ pub(crate) fn note<'e>(metrics: &[&str], data: &Data<'e>, runs: &[&'e Run]) -> O
     let points = data.by_keys(&data.varying(runs), runs);
     let of_kind = |kind: Kind| {
         let shares = points.iter().filter_map(|runs| {
-            let work = Work::of(kind, data, runs).hidden_by(metrics, kind);
+            let work = Work::of(kind, data, runs).hidden_by(metrics);
             let have_many_failed = work.failed >= DROPPED_SHARE_MIN * work.all
                 && work.failed > OPEN_PER_RUN_MAX * runs.len() as f64;
-            work.unfinished_share().filter(|_| have_many_failed || work.is_notable(kind, runs.len()))
+            work.unfinished_share().filter(|_| have_many_failed || work.is_notable(kind))
         });
         let bound = if points.len() > 1 { "Up to " } else { "" };
         Some(format!(
@@ -166,7 +205,7 @@ fn sentence<'e>(kind: Kind, data: &Data<'e>) -> Option<String> {
     let notable = |runs: Vec<&'e Run>| {
         let work = Work::of(kind, data, &runs);
         let share = work.unfinished_share()?;
-        work.is_notable(kind, runs.len()).then_some((share, work, runs))
+        work.is_notable(kind).then_some((share, work, runs))
     };
     let points: Vec<_> = data.points().into_values().filter_map(notable).collect();
     let (share, work, runs) = points.iter().max_by(|one, other| one.0.total_cmp(&other.0))?;

@@ -179,3 +179,76 @@ fn an_incident_claims_no_bound_and_calls_nodes_by_their_names() {
     let story = fixture.write("b.toml", named).seedbed(["explain", "b.toml"]).err;
     assert!(story.contains("paris") && !story.contains(" n0"), "{story}");
 }
+
+/// At the second point, one of the workers has no watts, so the sum would be too low.
+const PARTIAL_ENERGY: &str = r#"
+protocol = "tasks"
+cluster.nodes = 3
+run = { duration = "3s", seeds = 1 }
+workload = { kind = "constant", every = "500ms", to = "hub", command.work = "100ms" }
+class = [{ name = "hub-node", count = 1 }, { name = "metered", count = 2, busy_watts = 100 }]
+check = [{ metric = "energy_j < 1000000" }]
+sweep = [{ key = "cluster.nodes", values = [3, 4] }]
+"#;
+
+#[test]
+fn a_bound_on_a_figure_that_is_left_empty_fails_although_it_holds_in_other_runs() {
+    let fixture = Fixture::new("first-withheld");
+    let ended = fixture.write("energy.toml", PARTIAL_ENERGY).seedbed(["run", "energy.toml", "--out", "out"]);
+    assert_eq!(ended.code, 1);
+    let violations = fixture.table("out/violations.csv");
+    assert_eq!(violations.iter().map(|it| it.get("point")).collect::<Vec<_>>(), ["1"]);
+    assert!(violations[0].get("message").contains("energy_j has no value"));
+}
+
+/// Each of the three clients has one command open, as under a healthy load.
+const FROZEN: &str = r#"
+protocol = "documents"
+run = { duration = "3s", seeds = 6 }
+workload = { kind = "closed", clients = 3, think = "50ms" }
+comparison = [{ axis = "side", candidate = "frozen", metric = "sent", better = "lower" }]
+
+[[sweep]]
+name = "side"
+cases = [{ label = "healthy", set = {} }, { label = "frozen", set.fault = [{ kind = "pause", target = "all", at = "1ms" }] }]
+"#;
+
+#[test]
+fn a_side_whose_few_commands_are_stuck_wins_nothing() {
+    let fixture = Fixture::new("first-frozen");
+    for (name, at) in [("early", "1ms"), ("late", "1s")] {
+        fixture.write("frozen.toml", FROZEN.replace("1ms", at)).run("frozen.toml", name, &[]);
+        let report = fixture.read(&format!("{name}/report.md"));
+        assert!(report.contains("frozen cannot be ranked against healthy"), "{report}");
+    }
+    let report = fixture.read("early/report.md");
+    for words in
+        ["100 % of the commands did not finish at side = frozen", "Up to 100 %", "leaves up to 100 %"]
+    {
+        place_of(&report, words);
+    }
+}
+
+const DEAD_WORKERS: &str = r#"
+protocol = "tasks"
+cluster.nodes = 3
+policy.trust = "none"
+run = { duration = "30s", seeds = 6 }
+workload = { kind = "poisson", every = "1s", count = 3, to = "hub", command.work = "2s" }
+comparison = [{ axis = "side", candidate = "dead", metric = "makespan_s" }]
+
+[[sweep]]
+name = "side"
+cases = [{ label = "healthy", set = {} }, { label = "dead", set.fault = [{ kind = "crash", target = "1+2", at = "1ms" }] }]
+"#;
+
+#[test]
+fn a_makespan_that_has_not_ended_gives_only_a_bound_of_the_difference() {
+    let fixture = Fixture::new("first-dead");
+    fixture.write("dead.toml", DEAD_WORKERS).run("dead.toml", "out", &[]);
+    let report = fixture.read("out/report.md");
+    place_of(&report, "100 % of the tasks did not finish at side = dead");
+    place_of(&report, "dead loses to healthy");
+    let difference = &fixture.table("out/differences.csv")[0];
+    assert!(difference.get("difference").is_empty() && !difference.get("p").is_empty());
+}

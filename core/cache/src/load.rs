@@ -1,7 +1,6 @@
 //! The requests of clients: drawn by Zipf's law, or from a trace.
 
-use std::collections::VecDeque;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use seedbed_contract::distribution::{Files, Reading};
 use seedbed_contract::ordered::OrderedMap;
@@ -44,28 +43,7 @@ pub struct Load {
     pub(super) written: Written,
     supplied: Supplied,
     /// Only a policy that reads [`Request::next`] needs all requests of a seed in advance.
-    foresight: Option<Arc<Foresight>>,
-}
-
-/// The requests of the latest runs, each under a draw that identifies its seed. They follow from that seed, so this only saves time.
-#[derive(Debug, Default)]
-#[expect(clippy::disallowed_types, reason = "runs share it, and no run can tell what it holds")]
-struct Foresight(std::sync::Mutex<VecDeque<(u64, Arc<[Request]>)>>);
-
-impl Foresight {
-    fn requests(&self, run: u64, draw: impl FnOnce() -> Arc<[Request]>) -> Arc<[Request]> {
-        let kept = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, requests)) = kept().iter().find(|(known, _)| *known == run) {
-            return requests.clone();
-        }
-        let requests = draw();
-        let mut kept = kept();
-        // Each run that is under way has a core. As many more cover the runs that begin while a long one lasts.
-        #[expect(clippy::disallowed_methods, reason = "it decides only how often requests are drawn again")]
-        kept.truncate(2 * std::thread::available_parallelism().map_or(1, usize::from));
-        kept.push_front((run, requests.clone()));
-        requests
-    }
+    looks_ahead: bool,
 }
 
 /// The dice of the request with this number. They depend on the seed of `dice`, and not on its step, so any request can be drawn ahead.
@@ -158,18 +136,24 @@ impl Load {
     /// The same in a run, whose seed draws the key unless the load fixes it.
     pub fn request_of_run(&self, number: u64, dice: &Dice<'_>) -> Option<Request> {
         let Some(popularity) = &self.supplied.popularity else { return self.request(number) };
-        let key_of = |number| popularity.draw(&mut dice_of_request(dice, number));
-        let Some(foresight) = &self.foresight else {
-            return (number < self.written.requests).then(|| Request { key: key_of(number), next: u64::MAX });
-        };
-        let run = dice_of_request(dice, 0).below(u64::MAX);
-        let requests = foresight.requests(run, || linked((0..self.written.requests).map(key_of).collect()));
-        requests.get(number as usize).copied()
+        let key = popularity.draw(&mut dice_of_request(dice, number));
+        (number < self.written.requests).then_some(Request { key, next: u64::MAX })
     }
 
-    /// Lets the requests that a seed draws have their [`Request::next`].
-    pub fn look_ahead(&mut self) {
-        self.foresight = Some(Arc::default());
+    /// Makes [`Self::drawn_ahead`] draw the requests of each seed.
+    pub const fn look_ahead(&mut self) {
+        self.looks_ahead = true;
+    }
+
+    /// This load with all the requests that the seed of `dice` draws, so that each has its [`Request::next`]. `None` if nobody
+    /// [looks ahead](Self::look_ahead), or if the requests are the same for all seeds.
+    #[must_use]
+    pub fn drawn_ahead(&self, dice: &Dice<'_>) -> Option<Self> {
+        let popularity = self.supplied.popularity.as_ref().filter(|_| self.looks_ahead)?;
+        let keys =
+            (0..self.written.requests).map(|number| popularity.draw(&mut dice_of_request(dice, number)));
+        let supplied = Supplied { requests: linked(keys.collect()), ..Supplied::default() };
+        Some(Self { supplied, ..self.clone() })
     }
 
     /// The key of `[workload.command]` that gives sizes to the objects, if one does.

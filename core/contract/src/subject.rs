@@ -371,6 +371,13 @@ pub trait Subject: Protocol {
         let _ = (load, configs, files);
     }
 
+    /// The load that [`command`](Self::command) gets in one run, if something must be drawn for all commands before the first.
+    /// `dice` have the seed of the run's clients. By default, all runs share `load`.
+    fn load_of_run(load: &Self::Load, dice: &Dice<'_>) -> Option<Self::Load> {
+        let _ = (load, dice);
+        None
+    }
+
     /// If the commands are the rows of this file: the time of each, in ascending order, or why the file does not tell it. A
     /// workload of the kind `trace` with the same file then takes these times, and its [`Turn::number`] counts only its own
     /// commands. By default, the workload reads the times itself.

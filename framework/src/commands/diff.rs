@@ -13,8 +13,8 @@ use super::{Done, Verdict, print};
 /// Compare result folders with the first one, metric by metric.
 ///
 /// If all folders have swept the same values, the command compares them point by point. Otherwise it takes
-/// all runs of each folder together. Runs with the same seed are compared in pairs. The exit code is 0 whatever the
-/// outcome.
+/// all runs of each folder together. Runs are paired if both sides have the same seeds, at least six.
+/// The exit code is 0 whatever the outcome.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   seedbed diff results/election-raft-timeouts/2026-11-20T10-00-00Z results/election-raft-timeouts/latest

@@ -109,6 +109,9 @@ fn counts(experiment: &Experiment, check: &CheckVerdict) -> String {
         let colon = if check.reason.is_empty() { "" } else { ": " };
         return format!("left out of {} by `[[unchecked]]`{colon}{}", runs(check.not_judged), check.reason);
     }
+    if check.is_of_gaps() && check.violated > 0 {
+        return "failed, because what was not judged has not held".into();
+    }
     let keys: Vec<&str> = experiment.columns_of(&[Role::Key]).map(|key| key.name.as_str()).collect();
     let only = |has: &dyn Fn(&Run) -> bool| {
         only_at(

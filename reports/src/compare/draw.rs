@@ -201,7 +201,7 @@ impl Comparison {
                     number(is_tested.then_some(found.distance.p_value)),
                 ]);
                 record.extend(means(&row.sides[0]).into_iter().chain(means(center)));
-                record.push(found.contrast.test.name().into());
+                record.push(evidence.name_of_test().unwrap_or(found.contrast.test.name()).into());
                 record.extend([number(found.contrast.p_value), number(found.corrected)]);
                 record.extend([self.sides[0].path.clone(), side.path.clone()]);
                 record

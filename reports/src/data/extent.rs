@@ -53,6 +53,14 @@ impl<'e> Data<'e> {
         })
     }
 
+    /// How many censored values of a sampled metric exceed all its finished ones in a run.
+    pub(crate) fn count_overdue(&self, run: &'e Run, metric: &str) -> f64 {
+        self.sampled(run, metric).map_or(0.0, |values| {
+            let longest = values.finished.kept.iter().copied().fold(0.0, f64::max);
+            values.censored.kept.iter().filter(|age| **age > longest).count() as f64
+        })
+    }
+
     /// The values that a column can have in a run. Of a sampled metric, those of its mean.
     pub(crate) fn extent(&self, run: &'e Run, column: &str) -> Option<Extent> {
         let (metric, figure) = match column.rsplit_once('.') {

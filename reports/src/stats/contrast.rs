@@ -10,7 +10,7 @@ use seedbed_sort::ColdSort;
 use seedbed_sort::ordered::OrderedMap;
 
 /// A difference below this share of the values comes from rounding alone.
-const ROUNDING: f64 = 1e-12;
+pub(super) const ROUNDING: f64 = 1e-12;
 
 /// A figure and its 95 % interval, if there is one.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -51,10 +51,18 @@ pub struct Contrast {
     /// The second by the first, unless the first is zero or below.
     pub ratio: Option<Estimate>,
     /// The probability of a difference at least as large if the means are equal; `None` if the runs are too few for any
-    /// difference to be significant, if no run differs, or if each sample is constant. It is significant only if a permutation test agrees.
+    /// difference to be significant, if no run differs, or if each sample is constant. It is significant only if a permutation test agrees. If that does
+    /// not, it is that test's, and there are no intervals.
     pub p_value: Option<f64>,
     /// How both follow from the runs.
     pub test: Test,
+}
+
+impl Contrast {
+    /// Whether a permutation test has not confirmed the t-test, and has given the p-value in its place.
+    pub(super) const fn is_overruled(&self) -> bool {
+        self.p_value.is_some() && self.difference.interval.is_none()
+    }
 }
 
 /// Compares two samples, one value for each run; `None` if one is empty. `paired` says that runs with the same seed had
@@ -115,6 +123,10 @@ impl Sides {
             true => Some(self.least_p_value()),
             false => Some(self.confirmed(two_sided(difference / error, freedom))),
         };
+        // The t-test does not suit runs whose permutations contradict it, so its interval would claim too much, too.
+        if found.p_value >= Some(SIGNIFICANCE) && difference.abs() > reach {
+            return found;
+        }
         found.difference.interval = Some(Interval { low: difference - reach, high: difference + reach });
         // Zeros say nothing about the size of a rare event.
         if let Some(ratio) = &mut found.ratio
@@ -320,6 +332,14 @@ mod tests {
         assert_eq!(of(&varying, &varying.map(|it| it + 0.2), true).p_value, Some(0.03125));
         let fixed = of(&[2.0; 10], &[3.0; 10], true);
         assert_eq!((fixed.difference, fixed.p_value), (Estimate { value: 1.0, interval: None }, None));
+    }
+
+    #[test]
+    fn an_interval_never_excludes_zero_beside_a_p_that_is_not_significant() {
+        // Welch's test gives 0.003. But five of these 35 runs are all 0 with a probability of 25 %.
+        let rare: Vec<f64> = (0..30).map(|run| f64::from(u8::from(run % 4 == 0))).collect();
+        let found = contrast(&seeded(&[0.0; 5]), &seeded(&rare), false).unwrap();
+        assert!(found.p_value > Some(0.1) && found.difference.interval.is_none(), "{found:?}");
     }
 
     #[test]

@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use seedbed_sort::ordered::OrderedMap;
 
-use super::contrast::Sides;
+use super::contrast::{ROUNDING, Sides};
 use super::{Contrast, SEEDS_MIN, SIGNIFICANCE, Test, family, holm, mean, smirnov};
 use crate::failures::percentage;
 use crate::formula::Extent;
+use crate::unfinished::Shares;
 
 /// A side has left clearly more work unfinished only if its share is larger by this much.
 const UNFINISHED_GAP_MIN: f64 = 0.01;
@@ -25,8 +26,8 @@ pub(crate) struct RunFigures {
     pub(crate) extents: Vec<(u64, Extent)>,
     /// Whether a seed names one run only, so that runs can be paired.
     pub(crate) is_one_point: bool,
-    /// The share of its work that each run has not finished. It is empty if that cannot improve the figure.
-    pub(crate) unfinished: Vec<(u64, f64)>,
+    /// They are empty if unfinished work cannot improve the figure.
+    pub(crate) unfinished: Shares,
 }
 
 /// What the runs of two sides prove about the second mean less the first.
@@ -41,7 +42,7 @@ pub(crate) struct Evidence {
     tested: Option<Tested>,
     /// For each side, whether it has left clearly more of its work unfinished than the other. It then wins nothing.
     pub(crate) has_dropped_more: [bool; 2],
-    /// The mean share of unfinished work of each side.
+    /// The share of unfinished work of each side.
     unfinished: [f64; 2],
     /// The standing unless the difference is significant.
     otherwise: Standing,
@@ -81,6 +82,15 @@ pub(crate) enum Standing {
 }
 
 impl RunFigures {
+    /// Whether some run has only a lower bound as its figure, such as the makespan so far.
+    fn has_bound_as_figure(&self) -> bool {
+        let figures: OrderedMap<u64, f64> = self.means.iter().copied().collect();
+        let mut unlimited = self.extents.iter().filter(|(_, extent)| extent.high == f64::INFINITY);
+        unlimited.any(|(seed, Extent { low, .. })| {
+            figures.get(seed).is_some_and(|figure| (figure - low).abs() <= ROUNDING * low.abs())
+        })
+    }
+
     /// The p-value of the Kolmogorov-Smirnov test of the runs' figures.
     pub(crate) fn smirnov(&self, other: &Self) -> Option<f64> {
         smirnov::of_runs(&sides(&self.means, &other.means, self.is_one_point && other.is_one_point)?)
@@ -143,7 +153,9 @@ impl Evidence {
         let bound = at_worst.as_ref().map(Tested::difference);
         // The finished values stand for all only if each run has some, and the censored ones cannot reverse their difference.
         let finished = finished.zip(at_worst.as_ref()).and_then(|(finished, at_worst)| {
-            let has_all_runs = finished.sides.sizes() == at_worst.sides.sizes();
+            let has_all_runs = finished.sides.sizes() == at_worst.sides.sizes()
+                && !first.has_bound_as_figure()
+                && !second.has_bound_as_figure();
             (has_all_runs && finished.difference() * at_worst.difference() > 0.0).then_some(finished)
         });
         let is_withheld = is_censored && finished.is_none();
@@ -162,9 +174,9 @@ impl Evidence {
             None if is_censored => Standing::Open,
             None => Standing::Untested,
         };
-        let shares = Tested::new(&first.unfinished, &second.unfinished, paired);
+        let shares = Tested::new(&first.unfinished.of_runs, &second.unfinished.of_runs, paired);
         let has_dropped_more = shares.as_ref().map_or([false; 2], has_dropped_more);
-        let unfinished = shares.map_or([0.0; 2], |shares| shares.sides.means);
+        let unfinished = [first.unfinished.pooled, second.unfinished.pooled];
         Self { of_finished, bound, is_withheld, tested, has_dropped_more, unfinished, otherwise }
     }
 
@@ -181,6 +193,12 @@ impl Evidence {
 
     pub(crate) fn test(&self) -> Option<Test> {
         Some(self.tested.as_ref()?.contrast.test)
+    }
+
+    /// The name of the test behind the p-value.
+    pub(crate) fn name_of_test(&self) -> Option<&'static str> {
+        let contrast = self.tested.as_ref()?.contrast;
+        Some(if contrast.is_overruled() { "permutation" } else { contrast.test.name() })
     }
 
     /// Whether censored values leave at most a bound of the difference.
@@ -266,12 +284,9 @@ impl Evidence {
             })
             .collect();
         pairs.dedup();
-        let is_overruled = |it: Contrast| {
-            it.p_value >= Some(SIGNIFICANCE)
-                && it.difference.interval.is_none_or(|ends| ends.low * ends.high > 0.0)
-        };
+        let is_overruled = |it: Contrast| it.is_overruled();
         let test = match (pairs.as_slice(), tested().any(|it| it.test == Test::Welch)) {
-            _ if tested().all(is_overruled) => "permutation test".into(),
+            _ if tested().all(is_overruled) => "permutation test, which gives no interval".into(),
             ([], _) => "Welch's t-test of all runs".into(),
             ([count], false) => format!("Student's t-test of {count} pairs of runs with the same seed"),
             (_, false) => "Student's t-test of pairs of runs with the same seed".into(),
@@ -283,7 +298,7 @@ impl Evidence {
             count => format!(" p: {test}, corrected for {count} comparisons (Holm)."),
         };
         if tested().any(is_overruled) && !tested().all(is_overruled) {
-            note += " Where a permutation test does not confirm a difference, p is from that test.";
+            note += " Where a permutation test does not confirm a difference, p is from that test, and there is no interval.";
         }
         if Self::judge(all).iter().zip(Self::holm(all)).any(|(it, of_holm)| it.p_value > of_holm) {
             note += " Where a permutation test of all rows together does not confirm a difference, p is from that test (Westfall and Young). It may need eight seeds.";
@@ -358,8 +373,12 @@ mod tests {
 
     /// A comparison of runs that differ by these amounts.
     fn with_differences(differences: impl Iterator<Item = f64>) -> Evidence {
-        let side =
-            |means| RunFigures { means, extents: Vec::new(), is_one_point: true, unfinished: Vec::new() };
+        let side = |means| RunFigures {
+            means,
+            extents: Vec::new(),
+            is_one_point: true,
+            unfinished: Shares::default(),
+        };
         let second = side((0..).zip(differences).collect());
         Evidence::new(&side(second.means.iter().map(|(seed, _)| (*seed, 0.0)).collect()), &second)
     }

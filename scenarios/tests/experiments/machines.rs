@@ -263,3 +263,28 @@ fn the_data_of_a_lost_worker_are_computed_again() {
     // Until the crash, the silence, and both tasks.
     assert_near(numbers["makespan_s"], 11.0 + 5.0 + 10.0 + 10.0, 0.01);
 }
+
+#[test]
+fn an_offloaded_task_that_the_hub_computes_itself_leaves_the_times_empty() {
+    let offloaded = [
+        ("cluster.nodes", "4"),
+        ("workload.command", "{ tasks = 40, work = '1s', input = '1MB', offload = true }"),
+        ("workload.to", "'1'"),
+    ];
+    assert_eq!(findings(BAG, &offloaded).samples["response_s"].len(), 40);
+    let checked = findings(BAG, &[&offloaded[..], &[("policy.trust", "credibility")]].concat());
+    assert!(checked.remarks.warnings.iter().any(|it| it.contains("spot-checks")), "{:?}", checked.remarks);
+    assert!(!checked.samples.contains_key("response_s") && !checked.numbers.contains_key("makespan_s"));
+    assert_eq!(checked.numbers["validated"], 40.0);
+}
+
+/// The hub stores each assignment before it sends it, and the only worker waits for that.
+#[test]
+fn the_default_disk_adds_a_millisecond_to_each_task_of_a_single_worker() {
+    for tasks in [1, 4, 9] {
+        let count = tasks.to_string();
+        let bag = [("workload.start", "5s"), ("workload.command.tasks", count.as_str())];
+        let makespan = |disk: &[(&str, &str)]| findings(BAG, &[&bag, disk].concat()).numbers["makespan_s"];
+        assert_near(makespan(&[]) - makespan(&[("disk.sync", "0s")]), 0.001 * f64::from(tasks), 1e-6);
+    }
+}

@@ -284,3 +284,17 @@ message = [{ from = 0, to = 1, kind = "Returned", nth = 1, fate = "lose" }]"#;
     let findings = findings(text, &[]);
     assert_eq!(["dropped", "validated"].map(|name| findings.numbers[name]), [1.0, 1.0]);
 }
+
+/// The capacity holds all images, so the misses depend on the requests alone.
+#[test]
+fn belady_gets_the_requests_of_the_other_policies_also_after_a_later_draw() {
+    let text = "protocol = 'edges'\ncluster.nodes = 3\nrun.duration = '5s'\nparams.capacity = 100000\n\
+                workload = { kind = 'constant', every = '10ms', start = '1s', command = { keys = 500, requests = 400 } }\n";
+    let fetches = |draw: &str, policy| {
+        findings(&format!("{text}{draw}"), &[("params.policy", policy)]).numbers["origin_fetches"]
+    };
+    let later = "draw = [{ at = '2s', seed = 8 }]";
+    assert_ne!(fetches("", "lru"), fetches(later, "lru"));
+    assert_eq!(fetches("", "belady"), fetches("", "lru"));
+    assert_eq!(fetches(later, "belady"), fetches(later, "lru"));
+}

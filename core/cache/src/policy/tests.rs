@@ -168,6 +168,7 @@ fn requests_of_seed(mut load: Load, seed: u64) -> Vec<crate::Request> {
     load.written.requests = 200;
     load.supply_shared(&|_: &str| Ok(String::new())).unwrap();
     let keys = Keys::from_seed(seed);
+    let load = load.drawn_ahead(&Dice::new(&keys, NodeId(1), Life(0), 0)).unwrap_or(load);
     let request = |number| load.request_of_run(number, &Dice::new(&keys, NodeId(0), Life(0), 3 * number));
     (0..300).filter_map(request).collect()
 }

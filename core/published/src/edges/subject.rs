@@ -128,6 +128,10 @@ impl Subject for Edges {
         }
     }
 
+    fn load_of_run(load: &Load, dice: &Dice<'_>) -> Option<Load> {
+        load.drawn_ahead(dice)
+    }
+
     fn command(load: &Load, turn: Turn, dice: &mut Dice<'_>) -> Option<Request> {
         load.request_of_run(turn.number, dice)
     }

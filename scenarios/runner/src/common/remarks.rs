@@ -77,7 +77,7 @@ pub(crate) fn remove_metrics(findings: &mut Findings, matches: impl Fn(&str) -> 
     findings.series.retain(|name, _| !matches(name));
 }
 
-/// Carries out [`Findings::withhold`], once the run has recorded everything. `declared` are the protocol's metrics, which are no parts.
+/// Carries out [`Findings::withhold`], once the run has recorded everything. The `declared` metrics are no parts.
 pub(crate) fn remove_withheld_metrics(findings: &mut Findings, declared: &[seedbed_contract::Metric]) {
     for metric in findings.remarks.withheld.clone() {
         let is_part = |name: &str| {

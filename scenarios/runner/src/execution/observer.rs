@@ -37,7 +37,7 @@ use crate::plan::metrics::{EVERY_RUN, THROUGHPUT, open_commands};
 use crate::workload::agenda::FIRST_ID;
 use crate::workload::client_target::ClientTarget;
 use crate::workload::clients::Clients;
-use crate::workload::generators::Generators;
+use crate::workload::generators::{Generators, OwnLoads};
 use crate::workload::later_commands::LaterCommands;
 use crate::workload::recorder::Recorder;
 use crate::workload::{Context, Workload};
@@ -55,6 +55,8 @@ pub struct Observer<P: Subject> {
     pub clients: Option<Clients>,
     /// Generates the requests, and hears what becomes of them.
     pub(crate) workload: Workload<P>,
+    /// The loads of this run, if they differ from those that all runs share.
+    own_loads: Option<OwnLoads<P::Load>>,
     generators: Generators<P>,
     /// What clients saw, if the scenario asks whether it is linearizable.
     pub recorder: Option<Recorder<P>>,
@@ -162,6 +164,7 @@ impl<P: Subject> Observer<P> {
         let policies = PolicyMeters::of::<P>(description.policies(), &mut findings);
         Self {
             probe,
+            own_loads: OwnLoads::new::<P>(&prepared.loads, keys),
             generators: prepared.generators.clone(),
             checks_and_conditions: checks.iter().chain(&conditions).map(|check| check.name).collect(),
             roles: description.roles(),
@@ -269,7 +272,7 @@ impl<P: Subject> Observer<P> {
             findings: &mut findings,
         };
         let failure = workload.finish(end, open_commands(metrics), cx);
-        remove_withheld_metrics(&mut findings, metrics);
+        remove_withheld_metrics(&mut findings, &[metrics, &EVERY_RUN].concat());
         RunOutcome { findings, requests, end, failure, ..RunOutcome::default() }
     }
 
@@ -287,8 +290,9 @@ impl<P: Subject> Observer<P> {
         if let Some(later) = &mut self.later {
             later.act(system);
         }
+        let own_loads = self.own_loads.as_mut().map(|own| own.current::<P>(loads, system.keys()));
         let (workload, cx) = self.workload_with_context();
-        workload.act(loads, system, cx);
+        workload.act(own_loads.as_deref().unwrap_or(loads), system, cx);
     }
 
     /// Whether a stateful client waits for the replies to this command. It takes any number of them.

@@ -152,7 +152,8 @@ impl Jobs {
     /// Where the data of offloaded tasks have not taken their true time.
     pub(super) fn warnings(&self) -> impl Iterator<Item = &'static str> {
         let of_checks = self.has_unsent_output.then_some(
-            "the hub has computed offloaded tasks itself to know answers for spot-checks, so their data took no time: set `policy.trust`",
+            "the hub has computed offloaded tasks itself to know answers for spot-checks, without moving their data, so the times of \
+             tasks have no value: set `policy.trust = \"none\"`",
         );
         let of_engine = (self.has_offloaded && !self.is_simulated).then_some(
             "the real engine sends no data of tasks, so with `offload` a task occupies its cores for their estimated time",
@@ -163,5 +164,8 @@ impl Jobs {
     pub(super) fn finish(&self, findings: &mut Findings) {
         findings.ratio(LOCAL_SHARE, self.local_tasks as f64, self.tasks_with_home as f64);
         findings.number(RECOMPUTED, self.recomputed.len() as f64);
+        if self.has_unsent_output {
+            super::warnings::withhold_times(findings);
+        }
     }
 }

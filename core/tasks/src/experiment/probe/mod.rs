@@ -537,7 +537,7 @@ impl ClusterProbe {
         let now = view.now();
         self.compare(hub, now, findings);
         if self.config.parameters.durable && self.acknowledged.is_some_and(|task| !hub.has_accepted(task)) {
-            self.policies.note_lost_log();
+            self.policies.note_lost_log(&self.config, findings);
         }
         // A hub reports only what is committed. So only one that keeps nothing on disk may take an end back.
         if let Some(task) = self.tasks.reopened(hub) {

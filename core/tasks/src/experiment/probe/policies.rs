@@ -10,7 +10,7 @@ use crate::hub::PolicyUsage;
 
 const ADVICE: &str = "a policy must depend only on its arguments and on state that snapshots keep";
 const LOST_LOG: &str =
-    "the hubs have lost entries of their log, so the metrics of their policies lack some later values";
+    "the hubs have lost entries of their log, so the metrics of their policies have no value";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct PolicyProbe {
@@ -91,9 +91,13 @@ impl PolicyProbe {
         }
     }
 
-    /// Notes that a durable hub has forgotten tasks. Its policies then use the numbers of measurements again.
-    pub(super) const fn note_lost_log(&mut self) {
-        self.has_lost_log = self.has_custom;
+    /// Notes that a durable hub has forgotten tasks. Its policies then use the numbers of measurements again, so that later values
+    /// would be taken for known ones, and be left out.
+    pub(super) fn note_lost_log(&mut self, config: &Config, findings: &mut Findings) {
+        for metric in config.rules.policy_metrics() {
+            self.has_lost_log = true;
+            findings.withhold(metric.name);
+        }
     }
 
     pub(super) fn warnings(&self, config: &Config) -> Vec<String> {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use seedbed_contract::Metric;
 use seedbed_contract::policy::{Factory, Identity, Policies};
 use seedbed_contract::settings::StoredValue;
 
@@ -52,6 +53,11 @@ impl Rules {
         self.factories.iter().flat_map(|factories| factories.identities())
     }
 
+    /// The metrics that the custom policies declare.
+    pub(crate) fn policy_metrics(&self) -> impl Iterator<Item = &Metric> {
+        self.factories.iter().flat_map(|factories| factories.metrics())
+    }
+
     pub(crate) fn differs_in_policies(&self, event: &Event) -> bool {
         matches!(event, Event::Rules { hub, .. } if PolicyFactories::parameters_if_policies_match(self.factories.as_deref(), hub).is_none())
     }
@@ -67,6 +73,17 @@ impl PolicyFactories {
             self.batch.as_ref().map(Factory::identity),
         ];
         all.into_iter().flatten()
+    }
+
+    fn metrics(&self) -> impl Iterator<Item = &Metric> {
+        let all = [
+            self.node.as_ref().map(Factory::metrics),
+            self.queue.as_ref().map(Factory::metrics),
+            self.workflow.as_ref().map(Factory::metrics),
+            self.trust.as_ref().map(Factory::metrics),
+            self.batch.as_ref().map(Factory::metrics),
+        ];
+        all.into_iter().flatten().flatten()
     }
 
     fn records(factories: Option<&Self>) -> Vec<StoredValue> {

@@ -148,10 +148,15 @@ def test_shared_state_is_an_error_and_a_misspelt_hook_gives_a_warning(folder):
     assert "did you mean `on_result`" in warnings
 
 
-def test_shared_state_is_also_an_error_on_the_real_engine(folder):
-    write(folder, f"seen = []\n{CHOOSE}self.seen.append(task.id); return workers[0]", FEW_TASKS)
-    results = folder.run("--no-report", "--engine", "real", code=2)
-    assert "the class attribute `Mine.seen`" in "\n".join(results.warnings)
+def test_the_metrics_of_a_policy_are_empty_if_its_hub_loses_the_log(folder):
+    body = f'lost = seedbed.Counter("choices")\n{CHOOSE}self.lost.add(1); return workers[0]'
+    write(folder, body, FEW_TASKS)
+    whole = folder.run("--no-report", out="whole").runs.iloc[0]
+    assert whole["lost"] == whole["submitted"] > 0
+    erased = 'fault=[{ kind = "crash", target = "hub", at = "2500ms", lasts = "100ms", disk = "everything" }]'
+    results = folder.run("--no-report", "--set", erased, "--set", "run.duration=6s", code=1)
+    assert results.runs["lost"].isna().all() and results.runs["records_lost"].notna().all()
+    assert any("the metrics of their policies have no value" in warning for warning in results.warnings)
 
 
 def test_placement_may_not_change_its_state(folder):

@@ -78,7 +78,7 @@ def test_declared_quorums_replace_the_majority_of_a_commit(folder):
 
 
 BUGS = {
-    "of 3 voters have it on their disks": LOG.replace("cx.send(", "cx.send_now("),
+    "1 of 3 voters have it on their disks": LOG.replace("cx.send(", "cx.send_now("),
     "has replaced the committed entry 1": LOG + '                    cx.send(1, "other")',
     "in term 1, in which it has voted": VOTES.replace("if not log", "if True"),
     "a tick counts": STEPS.replace("+= 1", "= 1"),

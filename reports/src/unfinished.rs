@@ -57,8 +57,12 @@ impl Work {
         let under_way = |run: &&'e Run| {
             let work = Self::counted(kind, data, &[run]);
             // What has waited for longer than any finished request is stuck, however little it is.
-            let stuck =
-                if work.open < work.all { data.count_overdue(run, kind.duration()) } else { work.open };
+            let stuck = if work.open < work.all {
+                // Those that have failed are censored, too.
+                (data.count_overdue(run, kind.duration()) - work.failed - work.cancelled).max(0.0)
+            } else {
+                work.open
+            };
             (work.open - stuck).clamp(0.0, OPEN_PER_RUN_MAX)
         };
         Self { under_way: runs.iter().map(under_way).sum(), ..Self::counted(kind, data, runs) }

@@ -141,7 +141,7 @@ impl<'e> Differences<'e> {
     pub(crate) fn metric(&self) -> Option<ComparedMetric> {
         (!self.rows.is_empty()).then(|| ComparedMetric {
             name: self.asked.metric.clone(),
-            has_sound_means: !self.rows.iter().any(|row| row.evidence.is_withheld()),
+            has_sound_means: self.rows.iter().all(|row| row.evidence.has_sound_means),
         })
     }
 

@@ -63,6 +63,11 @@ impl Contrast {
     pub(super) const fn is_overruled(&self) -> bool {
         self.p_value.is_some() && self.difference.interval.is_none()
     }
+
+    pub(super) fn without_intervals(self) -> Self {
+        let bare = |estimate| Estimate { interval: None, ..estimate };
+        Self { difference: bare(self.difference), ratio: self.ratio.map(bare), ..self }
+    }
 }
 
 /// Compares two samples, one value for each run; `None` if one is empty. `paired` says that runs with the same seed had

@@ -38,6 +38,8 @@ pub(crate) struct Evidence {
     /// The difference nearest to zero that the censored values allow. `None` if they allow both signs.
     bound: Option<f64>,
     is_withheld: bool,
+    /// Whether the means are in the right order, whatever becomes of censored values.
+    pub(crate) has_sound_means: bool,
     /// What both the p-value and the standing follow from.
     tested: Option<Tested>,
     /// For each side, whether it has left clearly more of its work unfinished than the other. It then wins nothing.
@@ -148,16 +150,16 @@ impl Evidence {
             && !second.extents.is_empty()
             && !first.extents.iter().chain(&second.extents).all(|(_, extent)| extent.is_exact());
         let finished = Tested::new(&first.means, &second.means, paired);
-        let of_finished = finished.as_ref().map(|it| it.contrast);
+        let mut of_finished = finished.as_ref().map(|it| it.contrast);
         let at_worst = if is_censored { Tested::at_worst(first, second, paired) } else { finished.clone() };
         let bound = at_worst.as_ref().map(Tested::difference);
         // The finished values stand for all only if each run has some, and the censored ones cannot reverse their difference.
         let finished = finished.zip(at_worst.as_ref()).and_then(|(finished, at_worst)| {
-            let has_all_runs = finished.sides.sizes() == at_worst.sides.sizes()
-                && !first.has_bound_as_figure()
-                && !second.has_bound_as_figure();
+            let has_all_runs = finished.sides.sizes() == at_worst.sides.sizes();
             (has_all_runs && finished.difference() * at_worst.difference() > 0.0).then_some(finished)
         });
+        let has_sound_means = !is_censored || finished.is_some();
+        let finished = finished.filter(|_| !first.has_bound_as_figure() && !second.has_bound_as_figure());
         let is_withheld = is_censored && finished.is_none();
         let tested = match (finished, at_worst) {
             // Censored values that can only widen the difference do not speak against it, however much they vary.
@@ -169,6 +171,10 @@ impl Evidence {
             }
             (_, at_worst) => at_worst,
         };
+        // The p-value may be that of the worst case, and is printed beside the interval of the finished values.
+        if tested.as_ref().is_some_and(|it| it.contrast.is_overruled()) {
+            of_finished = of_finished.map(Contrast::without_intervals);
+        }
         let otherwise = match &tested {
             Some(tested) => tested.standing_without_p(),
             None if is_censored => Standing::Open,
@@ -176,8 +182,20 @@ impl Evidence {
         };
         let shares = Tested::new(&first.unfinished.of_runs, &second.unfinished.of_runs, paired);
         let has_dropped_more = shares.as_ref().map_or([false; 2], has_dropped_more);
-        let unfinished = [first.unfinished.pooled, second.unfinished.pooled];
-        Self { of_finished, bound, is_withheld, tested, has_dropped_more, unfinished, otherwise }
+        let pooled = [first.unfinished.pooled, second.unfinished.pooled];
+        // The pooled shares include the commands under way, which may put the sides in the other order.
+        let reversed = shares.filter(|shares| shares.difference() * (pooled[1] - pooled[0]) <= 0.0);
+        let unfinished = reversed.map_or(pooled, |shares| shares.sides.means);
+        Self {
+            of_finished,
+            bound,
+            is_withheld,
+            has_sound_means,
+            tested,
+            has_dropped_more,
+            unfinished,
+            otherwise,
+        }
     }
 
     /// The difference of the finished values, unless it is withheld.

@@ -293,6 +293,9 @@ def serve(host: Callable[[], object], redirect: Callable[[], None]) -> None:
 def read_file(name: str) -> str:
     """The text of a file of the code that is being loaded."""
 
+def property_runs(label: str, runs: int) -> int:
+    """The number of runs of the hunt with this label, in a property test of `runs` runs."""
+
 def property_scenario(
     protocol: str, sizes: list[int], conditions: list[str], has_commands: bool, has_duplicates: bool, further: str = "{}"
 ) -> str:

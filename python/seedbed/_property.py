@@ -77,7 +77,7 @@ def property_test(
         for label in (case["label"] for case in tomllib.loads(text)["sweep"][0]["cases"]):
             # The other points lack the conditions on purpose, and those of fixed sizes have all their further gaps.
             with nullcontext() if label in fixed else warnings.catch_warnings(action="ignore", category=GapWarning):
-                hunt(scenario, set={**(set or {}), "cluster": label}, runs=runs)
+                hunt(scenario, set={**(set or {}), "cluster": label}, runs=_native.property_runs(label, runs))
     except HuntFailure as failure:
         # The other texts cut a message of several lines short.
         messages = [finding.message for finding in failure.findings if "\n" in finding.message]

@@ -251,6 +251,12 @@ pub(crate) fn property_scenario(
     Ok(test.scenario())
 }
 
+/// The number of runs of the hunt with this label, in a property test of `runs` runs.
+#[pyfunction]
+pub(crate) fn property_runs(label: &str, runs: u64) -> u64 {
+    seedbed_framework::PropertyTest::runs_of(label, runs)
+}
+
 /// Prints a warning once, however many runs have cause for it.
 #[pyfunction]
 pub(crate) fn warn(warning: String) {

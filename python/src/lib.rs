@@ -40,8 +40,8 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 mod _native {
     #[pymodule_export]
     use crate::command::{
-        built_in_scenario, invalidate, main, main_warm, note_seed, print_to_log, property_scenario,
-        read_file, serve, wait_for_debugger, warn,
+        built_in_scenario, invalidate, main, main_warm, note_seed, print_to_log, property_runs,
+        property_scenario, read_file, serve, wait_for_debugger, warn,
     };
     #[pymodule_export]
     use crate::context::{Context, clock, next_serial, steady_seconds};

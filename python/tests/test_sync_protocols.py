@@ -1,5 +1,9 @@
 """Any way to sync gets the metrics and checks of a CRDT, and no false report makes a check pass."""
 
+import signal
+import subprocess
+import sys
+
 import pytest
 
 # Each node tells all others of each increment, once.
@@ -104,6 +108,23 @@ def test_an_example_passes_its_scenario_and_its_test(example, kind):
         warnings.simplefilter("error")
         seedbed.property_test(Mine, runs=4)
     """)
+
+
+def test_the_default_test_reaches_a_limit_on_the_keys_of_a_message(example):
+    project = example("delta")
+    limited = "{dot: atom for dot, atom in delta.items() if atom.key in sorted({it.key for it in delta.values()})[:16]}"
+    project.write(
+        "mine.py", (project.path / "mine.py").read_text().replace('("delta", delta, self', f'("delta", {limited}, self')
+    )
+    # A job in the background would pass on that it ignores this signal.
+    script = "import signal, seedbed, mine; signal.signal(signal.SIGINT, signal.default_int_handler); "
+    script += "seedbed.property_test(mine.Mine, runs=1, nodes=[3])"
+    with subprocess.Popen([sys.executable, "-c", script], stderr=subprocess.PIPE, text=True) as test:
+        # Shrinking a run with that many keys takes minutes.
+        is_found = any(line.startswith("shrinking") for line in test.stderr)
+        test.send_signal(signal.SIGINT)
+        test.communicate(timeout=60)
+    assert is_found
 
 
 def test_a_tree_sends_each_update_once_along_each_edge(example):

@@ -46,6 +46,10 @@ impl Check {
         };
         for point in &experiment.points {
             let target = Target::new(&experiment, point, &registry)?;
+            let runs = match point.labels.first() {
+                Some((_, label)) if self.property_test.is_some() => super::PropertyTest::runs_of(label, runs),
+                _ => runs,
+            };
             let mut search = Search::new(&target, seed);
             while search.advance(runs) && search.findings.is_empty() {}
             search.tally().warnings().for_each(|text| warn(text));

@@ -17,6 +17,9 @@ const LEADER_RESTARTS: &str = r#"{ kind = "crash", target = "leader", every = { 
 const SEVERAL_KEYS: u32 = 4;
 /// More than the limits that small protocols put on one message.
 const MANY_KEYS: u32 = 64;
+const MANY_KEYS_LABEL: &str = "many-keys";
+/// A run with that many keys takes ten times as long as others, and each has the same cut. So they get one in N of the runs.
+const MANY_KEYS_ONE_IN: u64 = 20;
 /// One node misses all writes of the others, and they miss its writes.
 const ONE_LONG_CUT: &str = r#"[{ kind = "partition", sides = ["random(1)"], at = "0s", lasts = "3s" }]"#;
 /// Later messages overtake those of a short time. Unlike `network.reorder`, this ends when the run heals.
@@ -81,6 +84,12 @@ fn quoted(text: &str) -> String {
 }
 
 impl PropertyTest {
+    /// The number of runs of the hunt with this label, in a test of `runs` runs.
+    #[must_use]
+    pub fn runs_of(label: &str, runs: u64) -> u64 {
+        if label == MANY_KEYS_LABEL { runs.div_ceil(MANY_KEYS_ONE_IN) } else { runs }
+    }
+
     /// Its text.
     ///
     /// # Panics
@@ -196,7 +205,7 @@ cases = [
     fn many_keys(&self) -> Option<Case> {
         let is_borne = self.base == Some(Base::Sync) && self.bears_partitions && self.may_add_faults();
         let nodes = self.sizes.iter().min().filter(|_| is_borne && !self.is_set("workload.command"))?;
-        let case = Case::new("many-keys")
+        let case = Case::new(MANY_KEYS_LABEL)
             .set("cluster.nodes", nodes)
             .set("workload.every", quoted("20ms"))
             .set("workload.command.keys", MANY_KEYS)

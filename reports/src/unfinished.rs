@@ -192,7 +192,7 @@ pub(crate) fn note<'e>(metrics: &[&str], data: &Data<'e>, runs: &[&'e Run]) -> O
             let work = Work::of(kind, data, runs).hidden_by(metrics);
             let have_many_failed = work.failed >= DROPPED_SHARE_MIN * work.all
                 && work.failed > OPEN_PER_RUN_MAX * runs.len() as f64;
-            work.unfinished_share().filter(|_| have_many_failed || work.is_notable(kind))
+            if have_many_failed || work.is_notable(kind) { work.unfinished_share() } else { None }
         });
         let bound = if points.len() > 1 { "Up to " } else { "" };
         Some(format!(

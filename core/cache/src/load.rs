@@ -149,7 +149,10 @@ impl Load {
     /// [looks ahead](Self::look_ahead), or if the requests are the same for all seeds.
     #[must_use]
     pub fn drawn_ahead(&self, dice: &Dice<'_>) -> Option<Self> {
-        let popularity = self.supplied.popularity.as_ref().filter(|_| self.looks_ahead)?;
+        if !self.looks_ahead {
+            return None;
+        }
+        let popularity = self.supplied.popularity.as_ref()?;
         let keys =
             (0..self.written.requests).map(|number| popularity.draw(&mut dice_of_request(dice, number)));
         let supplied = Supplied { requests: linked(keys.collect()), ..Supplied::default() };

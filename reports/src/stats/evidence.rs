@@ -159,7 +159,9 @@ impl Evidence {
             (has_all_runs && finished.difference() * at_worst.difference() > 0.0).then_some(finished)
         });
         let has_sound_means = !is_censored || finished.is_some();
-        let finished = finished.filter(|_| !first.has_bound_as_figure() && !second.has_bound_as_figure());
+        // A makespan so far can prove the order of the sides, but not the size of their difference.
+        let has_only_bound = first.has_bound_as_figure() || second.has_bound_as_figure();
+        let finished = if has_only_bound { None } else { finished };
         let is_withheld = is_censored && finished.is_none();
         let tested = match (finished, at_worst) {
             // Censored values that can only widen the difference do not speak against it, however much they vary.

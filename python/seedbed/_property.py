@@ -65,6 +65,7 @@ def property_test(
         "bears_partitions": bears("partition"),
         "bears_cuts": bears("cut"),
         "bears_crashes": bears("crash"),
+        "bears_stalls": bears("disk-stall"),
         "has_followers": "follower" in map(role_name, protocol.roles),
         "set_keys": list(set or {}),
     }

@@ -69,6 +69,7 @@ impl Check {
             bears_partitions: bears(FaultKind::Partition),
             bears_cuts: bears(FaultKind::Cut),
             bears_crashes: bears(FaultKind::Crash),
+            bears_stalls: bears(FaultKind::DiskStall),
             has_followers: P::roles().contains(&"follower"),
             sizes,
             set_keys: Vec::new(),

@@ -22,6 +22,10 @@ const MANY_KEYS_LABEL: &str = "many-keys";
 const MANY_KEYS_ONE_IN: u64 = 20;
 /// One node misses all writes of the others, and they miss its writes.
 const ONE_LONG_CUT: &str = r#"[{ kind = "partition", sides = ["random(1)"], at = "0s", lasts = "3s" }]"#;
+/// A node restarts while the answers to its earlier life are still under way.
+const LATE_ANSWERS: &str = r#"{ kind = "slow", by = "400ms", at = "0s" }, { kind = "crash", target = "0", every = { distribution = "exponential", mean = "2s" }, lasts = "1ms" }"#;
+/// All nodes but one lose what their disks have not synced. If only one did, the others would make up for its loss.
+const LOST_WRITES: &str = r#"{ kind = "disk-stall", target = "except(0)", every = { distribution = "exponential", mean = "600ms" }, lasts = "600ms" }, { kind = "crash", target = "except(0)", every = { distribution = "exponential", mean = "1s" }, lasts = "1ms" }"#;
 /// Later messages overtake those of a short time. Unlike `network.reorder`, this ends when the run heals.
 const DELAYS: &str = r#"{ kind = "slow", from = "random(1)", both = false, by = "300ms", every = { distribution = "exponential", mean = "100ms" }, lasts = "30ms" }"#;
 /// This holds back single messages, so a duplicate can come long after its original.
@@ -52,6 +56,7 @@ pub struct PropertyTest {
     pub(super) bears_partitions: bool,
     pub(super) bears_cuts: bool,
     pub(super) bears_crashes: bool,
+    pub(super) bears_stalls: bool,
     pub(super) has_followers: bool,
     /// The keys that the user sets. No case sets them, too.
     pub(super) set_keys: Vec<String>,
@@ -152,6 +157,7 @@ cases = [
             .chain(self.writes())
             .chain(self.keys())
             .chain(self.many_keys())
+            .chain(self.forgetting())
             .chain(self.restarts())
             .chain(self.few_faults())
             .collect()
@@ -213,6 +219,19 @@ cases = [
             .set("hunt.params", false)
             .set("fault", ONE_LONG_CUT);
         Some(case)
+    }
+
+    /// Replicas forget what their peers believe them to know, in the smallest cluster. Gossip hides most such bugs, unless all peers
+    /// are wrong about the same update.
+    fn forgetting(&self) -> Option<Case> {
+        let is_borne = self.bears_crashes && self.bears_delays && self.bears_stalls && self.may_add_faults();
+        let nodes = self.sizes.iter().min().filter(|nodes| is_borne && **nodes > 1)?;
+        let case = Case::new("forgetting")
+            .set("cluster.nodes", nodes)
+            .set("hunt.faults", "[]")
+            .set("hunt.params", false)
+            .set("fault", format!("[{LATE_ANSWERS}, {LOST_WRITES}]"));
+        (self.base == Some(Base::Sync)).then_some(case)
     }
 
     /// Very short restarts and cuts of single links, in the smallest cluster. Commands are rare, so that a follower which is cut off

@@ -111,12 +111,17 @@ def conflicts(run: Run) -> float:
 
 def stale_reads(run: Run) -> float | None:
     """Share of the reads of single documents that lack a write acknowledged before they began."""
-    return _share([age is not None for age in _ages(run)])
+    return _share([it.age is not None for it in _staleness(run)])
+
+
+def older_reads(run: Run) -> float | None:
+    """Share of the reads of single documents that lack such a write, and show no later one in its place."""
+    return _share([it.is_older for it in _staleness(run)])
 
 
 def stale_age_ms(run: Run) -> Samples:
     """From the acknowledgement of the oldest write that a stale read lacks until the read began."""
-    return Samples(age / MS for age in _ages(run) if age is not None)
+    return Samples(it.age / MS for it in _staleness(run) if it.age is not None)
 
 
 def missed_own_writes(run: Run) -> float | None:
@@ -176,7 +181,7 @@ def collected(run: Run) -> float:
 
 
 def sessions(run: Run) -> float:
-    """Sessions that were completed or given up."""
+    """Sessions that were opened, also those that have not ended."""
     return len(_measured(run, "sessions"))
 
 
@@ -303,11 +308,12 @@ def _durations(run: Run, began: pd.Series, ended: pd.Series) -> Samples:
 
 
 def _costs(run: Run, columns: list[str]) -> Samples:
-    """A session without an answer has found nothing. One that was given up later is censored."""
+    """A session without an answer has found nothing. One that was given up or cut off later is censored."""
     rows = _measured(run, "sessions")
     rows = rows[(rows.outcome != "equal") & (rows.round_trips > 0)]
     costs = rows[columns].sum(axis="columns")
-    return Samples(costs[rows.outcome != "given-up"], costs[rows.outcome == "given-up"])
+    is_censored = rows.outcome.isin(["given-up", "open", *(["transferring"] if "document_bytes" in columns else [])])
+    return Samples(costs[~is_censored], costs[is_censored])
 
 
 @lru_cache(1)
@@ -343,7 +349,9 @@ def _up_at_end(run: Run) -> list[int]:
 
 
 def _are_all_up(run: Run) -> bool:
-    return len(_up_at_end(run)) == len(set(run["nodes"].node))
+    """Apart from those that never started, or whose disks are gone."""
+    last = _events(run, "start", "restart", "down", "disk-replaced").drop_duplicates("node", keep="last")
+    return not (last.kind == "down").any()
 
 
 @lru_cache(1)
@@ -575,6 +583,12 @@ class _Reading(NamedTuple):
         is_overwritten = self.overwrites and any(stamp < write.stamp for stamp in _holders(self.shown.stamps, write.paths))
         return is_overwritten or not (_covers(self.shown.seen, write.stamp) or is_put_anew)
 
+    def is_older_than(self, write: _Write, paths: str) -> bool:
+        """Of a write that it lacks: whether it shows nothing later at one of these paths. No paths stand for the whole document."""
+        if self.shown is None or self.shows_winner(write):
+            return True
+        return min(_holders(self.shown.stamps, json.dumps(json.loads(paths) or [""]))) < write.stamp
+
 
 class _SessionRead(NamedTuple):
     misses_own_write: bool
@@ -603,18 +617,26 @@ def _as_acknowledged(row: Any) -> _Write:
     return _Write(row.write, _registers(row), is_acknowledged=True, is_deletion=row.kind == "delete")
 
 
+class _Staleness(NamedTuple):
+    # None if the read is not stale.
+    age: float | None
+    is_older: bool
+
+
 @lru_cache(1)
-def _ages(run: Run) -> list[float | None]:
-    """For each read of a single document, its age if it is stale."""
+def _staleness(run: Run) -> list[_Staleness]:
+    """Of each read of a single document."""
     made = defaultdict(list)
     for it in _rows(_acknowledged(run).sort_values("acknowledged_ns")):
-        made[it.collection, it.document].append((it.acknowledged_ns, _as_acknowledged(it)))
-    ages = []
+        made[it.collection, it.document].append((it, _as_acknowledged(it)))
+    reads = []
     for read in _rows(_measured(run, "reads").dropna(subset="began_ns")):
         reading = _reading(run, read)
-        missing = (at for at, write in made[read.collection, read.document] if at < read.began_ns and reading.lacks(write))
-        ages.append(next((read.began_ns - at for at in missing), None))
-    return ages
+        earlier = ((row, write) for row, write in made[read.collection, read.document] if row.acknowledged_ns < read.began_ns)
+        missing = [(row, write) for row, write in earlier if reading.lacks(write)]
+        age = read.began_ns - missing[0][0].acknowledged_ns if missing else None
+        reads.append(_Staleness(age, any(reading.is_older_than(write, row.paths) for row, write in missing)))
+    return reads
 
 
 def _tombstone_read(run: Run, answer: Any) -> Any:

@@ -157,9 +157,10 @@ def workers_now(run: Run) -> pd.Series:
 
 
 def wasted(run: Run) -> float | None:
-    """Share of the core-seconds of ended copies that did not go to a task's first copy with the accepted answer."""
-    attempts = run["attempts"].dropna(subset="to_ns")
+    """Share of the core-seconds of copies that did not go to a task's first copy with the accepted answer."""
+    attempts = run["attempts"].copy()
     attempts["decided_ns"] = attempts.task.map(run["tasks"].set_index("task").ended_ns)
+    attempts = attempts[attempts.to_ns.notna() | attempts.decided_ns.notna() | attempts.task.isna()].fillna({"to_ns": run.end_ns})
     is_vote = (attempts.outcome == "answered") & attempts.task.notna() & ~(attempts.decided_ns < attempts.to_ns)
     # The first row of a copy is that of the worker that computes it.
     accepted = attempts[is_vote].drop_duplicates(["copy", "to_ns"]).merge(run["supporters"], on=["task", "node"])

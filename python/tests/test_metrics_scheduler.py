@@ -595,13 +595,6 @@ def printed(folder, *arguments):
     ).stdout
 
 
-def test_the_terminal_names_the_default_validation(tmp_path):
-    (tmp_path / "default.toml").write_text(PLAIN.replace('params.validation = "none"', ""))
-    command = ["run", "default.toml", "--no-report"]
-    assert 'note: the default `policy.trust = "credibility"`' in printed(tmp_path, *command)
-    assert "note:" not in printed(tmp_path, *command, "--set", "policy.trust=credibility")
-
-
 def test_the_listing_shows_nested_keys(tmp_path):
     listing = printed(tmp_path, "list", "scheduler")
     assert all(f"  {key} " in listing for key in ['kind = "on-off"', "lies", "share", 'shape = "chain"'])

@@ -133,8 +133,8 @@ pub(crate) fn find(spec: &PastSpec, scenario: &Scenario, alias: Option<&str>) ->
         return Err(wrong(format!("the recordings are of {nodes} nodes of `{protocol}`"))
             .expected("the same in `protocol` and `cluster.nodes`"));
     }
-    if *spec.at >= scenario.run.duration {
-        let message = format!("`run.duration` is {}, so no time is left", scenario.run.duration);
+    if *spec.at >= scenario.duration() {
+        let message = format!("`run.duration` is {}, so no time is left", scenario.duration());
         return Err(Problem::new(spec.at.span, message).help("both count from the start of the recordings"));
     }
     Ok(found)

@@ -144,7 +144,7 @@ fn a_trace_that_is_cut_short_is_a_warning() {
     fixture.write("s.toml", SCHEDULER).run(
         "s.toml",
         "tasks",
-        &["--seeds", "1", "--set", "run.warmup=2500ms"],
+        &["--seeds", "1", "--set", "run.warmup=2500ms", "--set", "run.duration=1min"],
     );
     fixture.write("s.toml", EDGES).run("s.toml", "cache", &["--set", "workload.count=4"]);
     let about = fixture.read("tasks/about.csv") + &fixture.read("cache/about.csv");

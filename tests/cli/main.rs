@@ -5,6 +5,7 @@ mod cases;
 mod catalogue;
 mod claims;
 mod coins;
+mod defaults;
 mod diff;
 mod docs;
 mod embedded;
@@ -43,6 +44,7 @@ mod slow_motion;
 mod spreadsheets;
 mod streams;
 mod suggestions;
+mod textbook;
 mod verdicts;
 #[cfg(feature = "real")]
 mod whatif;

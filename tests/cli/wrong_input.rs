@@ -102,7 +102,7 @@ const REFUSED: &[(&str, &[&str])] = &[
     ),
     (
         "protocol = \"raft\"\n[network]\nrtt = true\nmap = <<\"pings.csv\">>",
-        &["several columns", "`column = \"rtt p50\"`"],
+        &["several columns", "the key `column`"],
     ),
     (
         "protocol = \"raft\"\n[params]\n<<prevote>> = true",

@@ -193,7 +193,7 @@ class TaskByTask(Cluster):
                 self.start(job, self.choose(job, candidates))
             elif self.order == "fifo":
                 with_room = [worker for worker in with_room if not worker.holds([job])]
-            elif self.order == "easy" and not head:
+            elif self.order in ("easy", "fair", "priority", "edf") and not head:
                 head, self.shadow = job, min(self.first_room(job, worker) for worker in self.workers)
                 self.homes = [worker for worker in self.workers if self.first_room(job, worker) == self.shadow]
 

@@ -53,3 +53,27 @@ fn hubs_that_differ_become_equal_and_none_halts() {
     }
     await_validated(&fixture, STORED_TASKS + 400);
 }
+
+#[test]
+fn a_new_cluster_trusts_its_workers_and_an_existing_one_keeps_the_policy_of_its_log() {
+    const PLAIN: &str = "name = \"c\"\nprotocol = \"tasks\"\nnodes = 2\n";
+    let submit = |fixture: &Fixture| {
+        let hub = Client::of(fixture, 0, "c/token");
+        assert_eq!(hub.send("POST /api/v1/tasks", r#"{"service": "primes", "argument": "9"}"#).0, 201);
+    };
+    let task = |fixture: &Fixture| fixture.ask(0, "/api/v1/tasks/0");
+    {
+        let new = Fixture::up_with("trusting", "c", PLAIN, &[]);
+        submit(&new);
+        within("the first answer to count", || (task(&new)?["stage"] == "validated").then_some(()));
+    }
+    let old = Fixture::up_with("distrusting", "c", &format!("{PLAIN}policy.trust = \"credibility\""), &[]);
+    old.ready(&[0, 1]);
+    old.succeed(&["down", "c.toml", "--dir", "c"]);
+    old.write_cluster("c.toml", PLAIN);
+    old.succeed(&["up", "c.toml", "--dir", "c", "--detach"]);
+    submit(&old);
+    within("the wish for a second answer", || {
+        task(&old)?["waits_for"].as_str()?.contains("a further worker").then_some(())
+    });
+}

@@ -120,6 +120,10 @@ pub struct Declarations<P: Subject> {
     /// Whether it gets the metric `throughput`. Each consensus protocol does.
     #[doc(hidden)]
     pub has_throughput: bool,
+    /// Whether it repeats a lost message only after a long time, because its real nodes rely on TCP. `network.retransmit` is then on by
+    /// default.
+    #[doc(hidden)]
+    pub needs_retransmissions: bool,
     /// Lets a plain run save memory if none of its faults restarts a node. A protocol that may halt itself must leave it at `None`,
     /// because the healing restarts such a node.
     #[doc(hidden)]
@@ -170,6 +174,7 @@ impl<P: Subject> Default for Declarations<P> {
             log_lines: None,
             retries: Retries::default(),
             has_throughput: false,
+            needs_retransmissions: false,
             savings: None,
         }
     }

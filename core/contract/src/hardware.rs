@@ -30,6 +30,8 @@ pub struct Hardware<'a> {
     pub has_regions: bool,
     /// Whether the run continues a recording, whose nodes keep the parameters that they had.
     pub has_past: bool,
+    /// Whether the scenario has any fault.
+    pub has_faults: bool,
     /// Whether some commands do not come from the protocol's own workload.
     pub has_other_commands: bool,
 }
@@ -115,10 +117,8 @@ pub type Reconfigure<Config> = Box<dyn Fn(&mut Config) -> Result<(), String>>;
 pub struct Fitting<Config> {
     /// The change of the configuration. `None` if the parameters already say all.
     pub change: Option<Reconfigure<Config>>,
-    /// The parameter that `change` changes.
-    pub parameter: &'static str,
-    /// The parameter's value that means the same for all nodes, if there is one. A recording needs it.
-    pub value: Option<Value>,
+    /// The parameters that mean the same for all nodes, each with its value. `None` if there are none. A recording needs them.
+    pub parameters: Option<Vec<(&'static str, Value)>>,
     /// What the user should know.
     pub remarks: ModelRemarks,
 }

@@ -54,6 +54,13 @@ pub trait View<P: Protocol> {
         false
     }
 
+    /// Returns true if [`lost_data`](Self::lost_data) does, and nothing has taken the place of the data. Only the simulator can tell.
+    #[doc(hidden)]
+    fn is_disk_erased(&self, node: NodeId) -> bool {
+        let _ = node;
+        false
+    }
+
     /// What the disk of a node has of a blob, also while the node is down. Only the simulator can tell.
     fn blob(&self, node: NodeId, id: BlobId) -> Option<BlobState> {
         let _ = (node, id);

@@ -55,6 +55,7 @@ pub mod ring;
 pub mod swim;
 #[cfg(test)]
 pub(crate) mod testing;
+mod timeouts;
 mod voters;
 
 use seedbed_contract::leadership::census::Belief;
@@ -261,7 +262,14 @@ fn unused_by_all() -> Vec<UnusedKey> {
             "the protocol never reads the wall clock. `clocks.drift_ppm` changes its timers",
         ),
         UnusedKey::new("network.hints", "the protocol detects failures only by its own timeouts"),
+        UnusedKey::new("fault.grace", "a node that leaves tells nobody, and hands nothing over"),
     ]
+}
+
+/// The same for those that store nothing.
+fn unused_without_disk() -> Vec<UnusedKey> {
+    let of_disk = UnusedKey::new("fault.disk", "the protocol stores nothing on disk");
+    unused_by_all().into_iter().chain([of_disk]).collect()
 }
 
 /// A kind of message, with the metric that counts it.

@@ -62,6 +62,10 @@ impl Subject for Files {
             UnusedKey::new("params.cluster_key", "the files of a workload have a key of their own"),
             UnusedKey::new("overlay", "the protocol never asks for its neighbours"),
             UnusedKey::new(
+                "fault.grace",
+                "a node that leaves hands no chunk over. To drain it first, give it the weight 0",
+            ),
+            UnusedKey::new(
                 "clocks.skew",
                 "no figure depends on the wall clock. `clocks.drift_ppm` changes the timers",
             ),

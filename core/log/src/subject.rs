@@ -119,7 +119,10 @@ impl<M: MachineSubject> Subject for Group<M> {
 
     fn unused_keys(settings: &M::Settings, _: u32) -> Vec<UnusedKey> {
         let (parameters, _) = M::rules(settings);
-        let mut keys = vec![UnusedKey::new("overlay", "the protocol never asks for its neighbours")];
+        let mut keys = vec![
+            UnusedKey::new("overlay", "the protocol never asks for its neighbours"),
+            UnusedKey::new("fault.grace", "a node that leaves tells nobody, and hands nothing over"),
+        ];
         if !parameters.lease {
             keys.push(UnusedKey::new("params.drift_ppm", "only `lease = true` reads it"));
         }

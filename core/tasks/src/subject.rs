@@ -77,6 +77,7 @@ impl Subject for Cluster {
             Declarations::default().with_directions(crate::experiment::probe::directions());
         declarations.fit_to_hardware = Some(crate::experiment::offers::fit);
         declarations.whole_run_metrics = &["makespan_s", "open"];
+        declarations.needs_retransmissions = true;
         declarations.savings = Some(Config::with_savings);
         // The hub takes no key for a submission that waits, or that has profiles.
         declarations.retries.with_key = |command, key| match command {

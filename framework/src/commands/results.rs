@@ -334,7 +334,7 @@ impl Filling {
             {
                 print(&format!("It runs much faster after a longer build:\n  {program} {arguments}\n"))?;
             }
-            for note in experiment.default_notes().iter().copied().chain(idle_timers.as_deref()) {
+            for note in experiment.note_on_computing.into_iter().chain(idle_timers.as_deref()) {
                 print(&format!("note: {note}\n"))?;
             }
         }

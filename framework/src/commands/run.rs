@@ -369,8 +369,11 @@ fn expected(experiment: &Experiment, jobs: &[Job], threads: usize) -> Option<Dur
     if experiment.request.engine == Engine::Sim {
         return None;
     }
-    let each = jobs.iter().map(|job| &experiment.points[job.point].scenario.run);
-    let all: f64 = each.map(|run| (run.duration + run.heal).as_secs_f64()).sum();
+    let each = jobs.iter().map(|job| &experiment.points[job.point].scenario);
+    if each.clone().any(|scenario| scenario.is_open_ended()) {
+        return None;
+    }
+    let all: f64 = each.map(|scenario| (scenario.duration() + scenario.run.heal).as_secs_f64()).sum();
     Some(Duration::from_secs_f64(all / threads.min(jobs.len()).max(1) as f64))
 }
 

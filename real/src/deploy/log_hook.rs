@@ -73,6 +73,16 @@ impl NodeFile {
     }
 }
 
+/// Lets existing data keep their value of a parameter, unless the file has set it.
+pub(super) fn keep_unwritten_parameter(params: &mut Node, protocol: &str, registry: &Registry) {
+    if let Value::Table(table) = &mut params.value
+        && let Some(kept) = operations_of(registry, protocol).kept_parameter()
+        && table.find(kept.name).or(table.find(kept.flag)).is_none()
+    {
+        table.insert(kept.flag, params.span, Node::unwritten(Value::Bool(true)));
+    }
+}
+
 /// Sets the parameters that are true in a cloud, unless the file has set them.
 pub(super) fn add_cloud_flags(params: &mut Node, protocol: &str, registry: &Registry) {
     let Value::Table(table) = &mut params.value else { return };

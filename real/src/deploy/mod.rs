@@ -65,7 +65,7 @@ pub use home::{CREDENTIALS_SUFFIX, Home, HomeError, HomeLock, NodeFolder};
 pub use log_hook::LogHook;
 pub use node::{Api, DEFAULT_LOG_MAX, KEYS_MAX, LogLevel, MEMBERS_MAX, Member, NodeFile, NodePlan};
 pub(crate) use operations::CLUSTER_KEY_PARAMETER;
-pub use operations::{Operations, Plain, Proxy, ProxyError, ServiceWatch};
+pub use operations::{KeptParameter, Operations, Plain, Proxy, ProxyError, ServiceWatch};
 pub use placement::NodeTable;
 pub use process::{Process, ProcessParseError};
 pub use seedbed_runner::signals::Signals;

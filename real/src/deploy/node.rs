@@ -334,6 +334,8 @@ impl NodePlan {
         // Policies can have flaws, too, and binding takes them out of the parameters.
         let flaws = super::flaws::planted(&params);
         let bound = policies::bind(entry, &mut params, registry).map_err(|problems| self.report(problems))?;
+        // Binding has turned the built-in policies into parameters.
+        super::log_hook::keep_unwritten_parameter(&mut params, protocol, registry);
         let entry = crate::registration::with_policies(bound.entry());
         let mut node =
             entry.host(&params, nodes(&self.file), self).map_err(|problems| self.report(problems))?;

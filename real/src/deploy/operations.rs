@@ -23,6 +23,15 @@ pub trait ServiceWatch: Send {
     fn look<'a>(&'a mut self, service: &'a HostedNode) -> BoxFuture<'a, Option<Verdict>>;
 }
 
+/// See [`Operations::kept_parameter`].
+#[derive(Clone, Copy, Debug)]
+pub struct KeptParameter {
+    /// The name of the parameter.
+    pub name: &'static str,
+    /// The name of the flag.
+    pub flag: &'static str,
+}
+
 /// The hooks of a protocol. Each has a default that suits a protocol without a replicated log.
 pub trait Operations: Send + Sync {
     /// Whether its voters are the first nodes of the cluster, as many as its parameter `replicas` says. Otherwise, they are
@@ -68,6 +77,12 @@ pub trait Operations: Send + Sync {
     /// The parameters that are true if it is a service of a cloud, unless the file sets them.
     fn flags_in_a_cloud(&self) -> &'static [&'static str] {
         &[]
+    }
+
+    /// A parameter whose default has changed, and the flag that lets existing data keep their value. A node sets that flag if its
+    /// file lacks the parameter.
+    fn kept_parameter(&self) -> Option<KeptParameter> {
+        None
     }
 
     /// Whether a node of a cloud hears of a voter in its file whose keys are all revoked. A log that has never changed its

@@ -14,6 +14,7 @@ use seedbed_runner::common::remarks::warn_of_overload;
 use seedbed_runner::common::run_failure::{RunFailure, RunGuarantee};
 use seedbed_runner::common::run_outcome::RunOutcome;
 use seedbed_runner::execution::conditions::Conditions;
+use seedbed_runner::execution::extension::Extension;
 use seedbed_runner::execution::no_effect::Evidence;
 use seedbed_runner::execution::observer::Observer;
 use seedbed_runner::execution::prepared_run::PreparedRun;
@@ -266,6 +267,9 @@ impl<'a, P: Subject> RealRun<'a, P> {
             self.look();
         }
         self.until(healing);
+        if plan.is_open_ended {
+            self.extend(healing);
+        }
         if !plan.heal.is_zero() && self.failure.is_none() {
             let now = self.cluster.elapsed();
             self.healed = Some(now);
@@ -291,6 +295,19 @@ impl<'a, P: Subject> RealRun<'a, P> {
         self.observer.observe(Observation::End, &self.cluster);
     }
 
+    /// Continues after the duration while the finite workloads are not done.
+    fn extend(&mut self, mut now: Time) {
+        let mut extension = Extension::default();
+        // This engine does not see when the jobs of its nodes will end.
+        while self.failure.is_none()
+            && let Some(next) =
+                extension.next_look(now, Time::ZERO, self.prepared, &mut self.observer, &self.cluster)
+        {
+            self.until(next);
+            now = next;
+        }
+    }
+
     /// Nodes begin their first lives when the scenario says so.
     fn start(&mut self) {
         let setup = &self.prepared.plan.setup;
@@ -312,7 +329,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
             let disturbance = if let Action::Disturb { number, .. } = action { Some(number) } else { None };
             self.cluster.act(action, &mut self.observer);
             if let Some(number) = disturbance {
-                let healing = Time::ZERO + self.prepared.plan.duration;
+                let healing = self.prepared.plan.latest_healing();
                 self.cluster.network.with(|network| network.plan_end_of_fault(number, &self.faults, healing));
             }
         }

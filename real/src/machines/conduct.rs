@@ -39,6 +39,8 @@ enum Due {
     FirstStart(NodeId),
     Command(Outgoing<Value>),
     Note(Entry),
+    /// The duration is over, unless clients extend it.
+    Duration,
     Heal,
     End,
 }
@@ -167,12 +169,12 @@ impl Conductor<'_> {
         if !plan.warmup.is_zero() {
             self.plan(Time::ZERO + plan.warmup, Due::Note(Entry::WarmedUp));
         }
-        self.plan(Time::ZERO + plan.duration, if plan.heal.is_zero() { Due::End } else { Due::Heal });
+        self.plan(Time::ZERO + plan.duration, Due::Duration);
         let mut waiting = None;
         while !self.is_over {
             let planned = self.agenda.first_key_value().map_or(Time::MAX, |((at, _), _)| *at);
             let fault =
-                Some(self.faults.next()).filter(|at| *at < Time::ZERO + plan.duration).unwrap_or(Time::MAX);
+                Some(self.faults.next()).filter(|at| *at < plan.latest_healing()).unwrap_or(Time::MAX);
             let next = fault.min(planned).min(self.clients.next());
             if waiting.is_none() {
                 waiting = self
@@ -262,6 +264,13 @@ impl Conductor<'_> {
                 _ => self.refuse(id),
             },
             Due::Note(entry) => self.note(entry),
+            // Only the replay sees the states of nodes, so only the clients can tell here that work is left.
+            Due::Duration if self.point.plan().is_open_ended && self.clients.is_sending_finite_work() => {
+                self.plan(self.now + Duration::from_secs(1), Due::Duration);
+            }
+            Due::Duration => {
+                self.carry_out(if self.point.plan().heal.is_zero() { Due::End } else { Due::Heal })
+            }
             Due::Heal => {
                 let plan = self.point.plan();
                 let down = left_down(plan.leave_down.as_ref(), &self.known, &self.keys);

@@ -46,6 +46,7 @@ pub(crate) trait OnMachines: Sync {
 pub(super) trait Clients {
     /// When one of them does something next.
     fn next(&self) -> Time;
+    fn is_sending_finite_work(&self) -> bool;
     /// Lets them do what is due.
     fn act(&mut self, known: &Known<'_>, now: Time) -> Vec<Outgoing<Value>>;
     fn replied(&mut self, id: CommandId, reply: &Value, now: Time) -> Result<()>;
@@ -134,6 +135,10 @@ impl<'a, P: Subject> TypedClients<'a, P> {
 impl<P: Subject> Clients for TypedClients<'_, P> {
     fn next(&self) -> Time {
         self.observer.next_of_clients()
+    }
+
+    fn is_sending_finite_work(&self) -> bool {
+        self.observer.is_sending_finite_work()
     }
 
     fn act(&mut self, known: &Known<'_>, now: Time) -> Vec<Outgoing<Value>> {

@@ -94,7 +94,7 @@ fn the_scheduler_warns_of_dropped_messages_and_is_quick_with_retransmissions() {
         cluster.nodes = 2
         run = { duration = "400s", seeds = 1 }
         policy.trust = "none"
-        network = { latency = "20ms", loss = 0.05 }
+        network = { latency = "20ms", loss = 0.05, retransmit = false }
         workload = { kind = "constant", every = "1s", start = "5s", count = 150, command.work = "100ms" }
     "#;
     let warning = told("warning", scenario, &[]);

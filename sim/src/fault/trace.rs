@@ -120,7 +120,11 @@ impl Trace {
         if table.rows() == 0 {
             return Err(TraceError::Empty);
         }
-        let columns = Columns::find(&table, &body)?;
+        // Without a date that can be read, no row counts as data, and so the titles are not found either.
+        let columns = Columns::find(&table, &body).map_err(|error| match table.unknown_date() {
+            Some(date) if body.first == table.rows() => date.into(),
+            _ => error,
+        })?;
         if let (Columns::Plain(_), Some(system)) = (&columns, system) {
             return Err(TraceError::NoSystem { system, known: "no column `System`".into() });
         }

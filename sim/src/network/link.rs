@@ -41,7 +41,7 @@ pub struct Reorder {
 
 /// Loss that comes in bursts: the Gilbert-Elliott model. The link has a good and a bad state. At each
 /// message, it may change its state, and then loses the message with the probability of the new state.
-/// Probabilities are in units of 2^-64.
+/// It begins in its steady state. Probabilities are in units of 2^-64.
 ///
 /// Source: E. N. Gilbert, Bell Syst. Tech. J. 39 (1960); E. O. Elliott, ibid. 42 (1963).
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -93,7 +93,8 @@ impl Passage {
 pub(super) struct LinkState {
     /// The control lane, then the bulk lane.
     lanes: [LaneState; 2],
-    is_bad: bool,
+    /// `None` before the first message.
+    is_bad: Option<bool>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -226,8 +227,15 @@ pub(super) fn complement(probability: u64) -> f64 {
 
 impl LinkState {
     fn is_lossy(&mut self, channel: Burst, change: u64, loss: u64) -> bool {
-        let turns = change < if self.is_bad { channel.end } else { channel.begin };
-        self.is_bad ^= turns;
-        loss < if self.is_bad { channel.loss_bad } else { channel.loss_good }
+        let is_bad = match self.is_bad {
+            Some(is_bad) => is_bad ^ (change < if is_bad { channel.end } else { channel.begin }),
+            // The steady state. A link changes only at its messages, so in a large cluster, no warm-up would reach it.
+            None => {
+                let both = u128::from(channel.begin) + u128::from(channel.end);
+                u128::from(change >> 1) * both < u128::from(channel.begin) << 63
+            }
+        };
+        self.is_bad = Some(is_bad);
+        loss < if is_bad { channel.loss_bad } else { channel.loss_good }
     }
 }

@@ -15,11 +15,12 @@
 //! These are refused: adjacency lists and matrices, JSON, arrows or dashes between nodes, a first line that counts nodes and
 //! links, and a third column that seems to hold nodes.
 
+use seedbed_contract::import::dot;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{NodeId, Overlay};
 use seedbed_sort::ColdSort;
 
-use super::{dot, edge_list, numbered};
+use super::{edge_list, numbered};
 use crate::distribution::Reading;
 use crate::topology::gml;
 use crate::topology::graphml::outline::outline;
@@ -55,9 +56,19 @@ impl GraphFile {
                 .map(|file| file.in_form("GML"))
                 .map_err(|error| error.to_string())
         } else if dot::is_dot(text) {
-            dot::read(text).map(|file| file.in_form("DOT")).map_err(|error| error.to_string())
+            dot::read(text, super::LINKS_MAX).map(Self::of_dot).map_err(|error| error.to_string())
         } else {
             numbered::read(text).unwrap_or_else(|| edge_list::read(text)).map_err(|error| error.to_string())
+        }
+    }
+
+    fn of_dot(graph: dot::Graph) -> Self {
+        Self {
+            places: graph.nodes.into_iter().map(|(name, _)| name).zip(0..).collect(),
+            links: graph.edges.into_iter().map(|(ends, _)| ends.map(|place| place as usize)).collect(),
+            is_directed: graph.is_directed,
+            form: "DOT",
+            ..Self::default()
         }
     }
 

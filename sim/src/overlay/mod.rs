@@ -1,7 +1,6 @@
 //! Overlays: graphs that give each node its neighbours. They come from a [`Generator`] or from a [`GraphFile`], and [`Figures`]
 //! describes them.
 
-mod dot;
 mod edge_list;
 mod figures;
 mod file;

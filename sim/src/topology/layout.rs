@@ -40,7 +40,7 @@ pub(super) fn find(table: &Table<'_>) -> Result<Option<Layout>, TableError> {
     let is_bare =
         (first..table.rows()).all(|row| (0..table.len(row)).all(|column| !is_text(table, row, column)));
     let layout = if is_bare {
-        match below_names(table, first) {
+        match below_names(table, first)? {
             Some(layout) => Some(layout),
             None => bare(table, first)?,
         }

@@ -12,26 +12,33 @@ use seedbed_contract::ordered::OrderedSet;
 
 use super::cells::{cell, is_number, is_text, text};
 use super::layout::{Layout, in_line};
-use crate::table::{Cell, Table, TableError};
+use crate::table::{Cell, Table, TableError, excerpt};
 
 /// The columns of a list of pairs: from, to and the latency.
 const LIST_COLUMNS: usize = 3;
 
 /// A matrix of which only the first row has names. `first` is the first row with a number.
-pub(super) fn below_names(table: &Table<'_>, first: usize) -> Option<Layout> {
-    let row = first.checked_sub(1)?;
+///
+/// # Errors
+/// If a name stands twice.
+pub(super) fn below_names(table: &Table<'_>, first: usize) -> Result<Option<Layout>, TableError> {
+    let Some(row) = first.checked_sub(1) else { return Ok(None) };
     let has_numbers = |column: usize| (first..table.rows()).any(|row| is_number(table, row, column));
     let columns =
         (0..table.width()).filter(|column| !text(table, row, *column).is_empty() && has_numbers(*column));
     let columns: Vec<(usize, usize)> = columns.zip(0..).collect();
     let names: Vec<String> = columns.iter().map(|(column, _)| text(table, row, *column).to_owned()).collect();
-    let (start, count) = (columns.first()?.0, names.len());
-    let is_whole = count > 1 && table.rows() - first == count && are_distinct(&names) && start < 2;
+    let Some(&(start, _)) = columns.first() else { return Ok(None) };
+    let count = names.len();
+    let is_whole = count > 1 && table.rows() - first == count && start < 2;
     if !is_whole || !(Square { table, row: first, column: start, count }).is_matrix() {
-        return None;
+        return Ok(None);
+    }
+    if let Some(name) = repeated(&names) {
+        return Err(in_line(table, row, format!("the region {:?} stands twice", excerpt(name))));
     }
     let rows = (first..table.rows()).zip(0..).collect();
-    Some(Layout { names, rows, columns, header: Some(row), has_corner: start == 1, ..Layout::default() })
+    Ok(Some(Layout { names, rows, columns, header: Some(row), has_corner: start == 1, ..Layout::default() }))
 }
 
 /// A matrix whose first column has names, below other names, numbers or nothing. `first` is the first row with a number.
@@ -46,7 +53,7 @@ pub(super) fn beside_names(table: &Table<'_>, first: usize) -> Result<Option<Lay
     let has_numbers = |row: usize| (0..=count).any(|column| is_number(table, row, column));
     let fits = |start: &usize| {
         let rows = *start..start + count;
-        let has_rows = count > 1 && rows.clone().all(is_region) && are_distinct(&names(rows.clone()));
+        let has_rows = count > 1 && rows.clone().all(is_region) && repeated(&names(rows.clone())).is_none();
         has_rows && !(rows.end..table.rows()).any(has_numbers)
     };
     // The titles of the columns may be numbers, and the first row of a lower half has no number.
@@ -112,8 +119,10 @@ pub(super) fn bare(table: &Table<'_>, first: usize) -> Result<Option<Layout>, Ta
     Err(in_line(table, first, problem.into()))
 }
 
-fn are_distinct(names: &[String]) -> bool {
-    names.iter().collect::<OrderedSet<_>>().len() == names.len()
+/// The first name that stands a second time.
+fn repeated(names: &[String]) -> Option<&String> {
+    let mut seen = OrderedSet::new();
+    names.iter().find(|name| !seen.insert(*name))
 }
 
 /// Whether cells are 0, 1, 2 and so on, or the same from 1.

@@ -88,8 +88,10 @@ impl<P: Protocol> World<P> {
 
     /// Stops a node. It loses its memory, and the data of its disk that `loss` names.
     pub(super) fn end_life(&mut self, node: NodeId, loss: Loss, why: Down, watch: &mut impl Watch<P>) {
-        self.network.close_connections(node, self.now);
-        if !self.slots[node.0 as usize].is_up {
+        // A node that is down has no connections. What others retransmit to it now goes to its next life.
+        if self.slots[node.0 as usize].is_up {
+            self.network.close_connections(node, self.now);
+        } else {
             let loses_data = match loss {
                 // The power may fail after the process has crashed.
                 Loss::Unsynced | Loss::Torn => self.has_unsynced(node),
@@ -124,6 +126,7 @@ impl<P: Protocol> World<P> {
                 self.abandon(node, route.source(), &body, watch);
             }
         }
+        self.discard_disk_of_leaver(node);
         self.abort_streams_of(node, watch);
         self.tally.crashes += u64::from(why == Down::Crash);
         self.tally.halts += u64::from(why != Down::Crash);

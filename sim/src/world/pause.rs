@@ -66,6 +66,7 @@ impl<P: Protocol> World<P> {
     /// Plans an event for this time of the node's CPU. After a further pause, it comes too early.
     pub(super) fn at_cpu_time(&mut self, time: u64, node: NodeId, event: Other<P>) {
         let at = time.saturating_add(self.rare(node).paused_for);
+        self.usage.last_job_end = self.usage.last_job_end.max(at);
         self.other(at, node, event);
     }
 }

@@ -105,6 +105,18 @@ impl<P: Protocol> World<P> {
         self.roster.up.remove(node);
         for instance in self.instances(node) {
             self.other(self.now, instance, Other::Leave { grace });
+            if !self.slots[instance.0 as usize].is_up {
+                self.discard_disk_of_leaver(instance);
+            }
+        }
+    }
+
+    /// A node that has left never returns, so no measure of durability may count its disk. Call this when the node is down.
+    pub(super) fn discard_disk_of_leaver(&mut self, node: NodeId) {
+        if self.roster.gone.contains(self.identity(node))
+            && let Some(disk) = &mut self.rare(node).disk
+        {
+            disk.crash(Loss::Everything, 0, false);
         }
     }
 

@@ -37,6 +37,12 @@ pub(super) struct Streams<Message> {
 /// would do so, too.
 impl<Message: std::panic::UnwindSafe> std::panic::UnwindSafe for Streams<Message> {}
 
+impl<Message> Streams<Message> {
+    pub(super) fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+}
+
 /// The rate of each stream on a link.
 #[derive(Clone, Copy)]
 struct Share {

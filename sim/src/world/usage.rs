@@ -13,6 +13,8 @@ pub struct Usage {
     has_used_cpu: bool,
     has_used_hints: bool,
     crash_points: Vec<CrashPoint>,
+    /// The latest time for which the end of a job was planned.
+    pub(super) last_job_end: u64,
 }
 
 impl Usage {
@@ -59,6 +61,18 @@ impl Usage {
 }
 
 impl<P: Protocol> World<P> {
+    /// The time up to which nodes are known to work: they run jobs, or send streams. It may be past, or still to come.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn busy_until(&self) -> seedbed_contract::Time {
+        let of_streams = if self.outgoing.as_ref().is_none_or(|outgoing| outgoing.streams.is_empty()) {
+            0
+        } else {
+            self.now
+        };
+        seedbed_contract::Time(self.usage.last_job_end.max(of_streams))
+    }
+
     /// What the nodes have used so far.
     #[must_use]
     pub const fn usage(&self) -> &Usage {

@@ -61,6 +61,10 @@ impl<P: Protocol> View<P> for World<P> {
     fn lost_data(&self, node: NodeId) -> bool {
         self.rare_of(node).and_then(|rare| rare.disk.as_ref()).is_some_and(|disk| disk.is_replaced)
     }
+    fn is_disk_erased(&self, node: NodeId) -> bool {
+        let disk = self.rare_of(node).and_then(|rare| rare.disk.as_ref());
+        disk.is_some_and(|disk| disk.is_replaced && !disk.is_old_copy && disk.restore.is_none())
+    }
     fn has_old_copy(&self, node: NodeId) -> bool {
         let disk = self.rare_of(node).and_then(|rare| rare.disk.as_ref());
         disk.is_some_and(|disk| disk.is_replaced && disk.is_old_copy)

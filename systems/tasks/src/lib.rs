@@ -81,6 +81,10 @@ impl Operations for HubOperations {
         &["any_hub"]
     }
 
+    fn kept_parameter(&self) -> Option<seedbed_real::deploy::KeptParameter> {
+        Some(seedbed_real::deploy::KeptParameter { name: "validation", flag: "keeps_validation" })
+    }
+
     fn needs_revoked_voters(&self) -> bool {
         false
     }

@@ -30,8 +30,6 @@ pub struct Decision {
     pub is_closed: bool,
     /// See [`simulated_only`](Self::simulated_only).
     pub only_simulated: Option<&'static str>,
-    /// What the terminal says if a scenario chooses no policy, for a default that changes results more than users expect.
-    pub default_note: Option<&'static str>,
 }
 
 /// A policy that a protocol has itself.
@@ -69,7 +67,6 @@ impl Decision {
             takes_real_guests: false,
             is_closed: false,
             only_simulated: None,
-            default_note: None,
         }
     }
 

@@ -419,7 +419,7 @@ impl SyncJudge {
         object.is_forwarded |= !is_holder;
         object.unplaced.insert(*dot, event.clone());
         object.history.add(node, event);
-        self.staleness.on_accepted(change.key, *dot);
+        self.staleness.on_accepted(change.key, *dot, &change.operation, change.origin);
         watched.sightings.entry(change.key).or_default();
         if self.model == ModelKind::Sequence {
             self.insertions.note(change.key, &change.operation);

@@ -210,11 +210,16 @@ impl ReplicaProbe {
             self.converged = None;
         }
         match cause {
-            Cause::Update { origin, .. } => {
+            Cause::Update { operation, origin } => {
                 let id =
                     UpdateId { key: after.key, writer: origin.writer, number: after.seen.of(origin.writer) };
                 self.updates += 1;
-                self.staleness.on_accepted(id.key, Dot { writer: id.writer, number: id.number });
+                self.staleness.on_accepted(
+                    id.key,
+                    Dot { writer: id.writer, number: id.number },
+                    operation,
+                    *origin,
+                );
                 self.spreading.on_update(id, now);
                 self.promises[node.0 as usize].unanswered.insert(id, after.clone());
             }

@@ -6,13 +6,16 @@ use seedbed_contract::{
 };
 use seedbed_core_documents::STALENESS;
 
+use crate::Origin;
 use crate::custom::UpdateIds;
 use crate::custom::ids::Dot;
+use crate::messages::Json;
 
 const STALE_READS: Metric = STALENESS[0];
 const STALE_AGE: Metric = STALENESS[1];
 const MISSED_OWN_WRITES: Metric = STALENESS[2];
 const BACKWARD_READS: Metric = STALENESS[3];
+const OLDER_READS: Metric = STALENESS[4];
 
 const NARROWED_READS: &str = "the protocol answers a read with one field of a document, so its metrics of stale reads are lower than \
     those of a read of all fields, as in `documents`: set `workload.command.fields = 1`";
@@ -41,6 +44,7 @@ pub(super) struct Staleness {
     sessions: OrderedMap<(u32, u64, u64), Session>,
     answered: u64,
     stale: u64,
+    older: u64,
     session_reads: u64,
     missed_own_writes: u64,
     backward_reads: u64,
@@ -53,6 +57,20 @@ struct Object {
     accepted: UpdateIds,
     acknowledged: UpdateIds,
     times: OrderedMap<Dot, Time>,
+    /// The updates that replace the value, with their stamps and in the order of those.
+    stamps: OrderedMap<Dot, Stamp>,
+    writes: OrderedMap<Stamp, Dot>,
+}
+
+/// The time and the writer of an update, which order the writes of a register.
+type Stamp = (Time, u64);
+
+impl Object {
+    /// Whether a read with these updates shows a later write in the place of one that it lacks.
+    fn is_overwritten(&self, lacking: Dot, reflected: &UpdateIds) -> bool {
+        let Some(stamp) = self.stamps.get(&lacking) else { return false };
+        self.writes.range(*stamp..).any(|(_, later)| reflected.contains(*later))
+    }
 }
 
 #[derive(Clone)]
@@ -132,8 +150,14 @@ impl Staleness {
         self.reads.insert(id, OpenRead { node, began: now, keys });
     }
 
-    pub(super) fn on_accepted(&mut self, key: u64, dot: Dot) {
-        self.objects.entry(key).or_default().accepted |= &UpdateIds::of(dot);
+    pub(super) fn on_accepted(&mut self, key: u64, dot: Dot, operation: &Json, origin: Origin) {
+        let object = self.objects.entry(key).or_default();
+        object.accepted |= &UpdateIds::of(dot);
+        // Only of a register's operation, the probe knows that it replaces what was there.
+        if operation.parse::<serde_json::Value>().is_ok_and(|operation| operation.get("write").is_some()) {
+            object.stamps.insert(dot, (origin.time, origin.writer));
+            object.writes.insert((origin.time, origin.writer), dot);
+        }
     }
 
     pub(super) fn on_acknowledged(&mut self, id: CommandId, key: u64, dot: Dot, now: Time) {
@@ -168,6 +192,14 @@ impl Staleness {
         };
         if let Some(oldest) = keys.iter().filter_map(oldest_lacking).min().filter(|oldest| *oldest < began) {
             self.stale += 1;
+            let has_older_value = |ReadKey { key, owed, reflected }: &ReadKey| {
+                let is_missed = |dot: &Dot| {
+                    let object = &self.objects[key];
+                    object.times[dot] < began && !object.is_overwritten(*dot, reflected)
+                };
+                owed.without(reflected).iter().any(is_missed)
+            };
+            self.older += u64::from(keys.iter().any(has_older_value));
             if self.metrics.contains(&STALE_AGE) {
                 findings.sample(STALE_AGE.name, began.since(oldest).as_millis_f64());
             }
@@ -227,6 +259,7 @@ impl Staleness {
     pub(super) fn report(&self, findings: &mut Findings) {
         let shares = [
             (STALE_READS, self.stale, self.answered),
+            (OLDER_READS, self.older, self.answered),
             (MISSED_OWN_WRITES, self.missed_own_writes, self.session_reads),
             (BACKWARD_READS, self.backward_reads, self.session_reads),
         ];
@@ -235,7 +268,7 @@ impl Staleness {
         }
     }
 
-    /// Leaves all four metrics without a value.
+    /// Leaves all these metrics without a value.
     pub(super) fn give_up(&mut self) {
         self.metrics.clear();
     }

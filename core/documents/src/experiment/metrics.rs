@@ -25,11 +25,11 @@ pub const STATE_BYTES: Metric = Metric::number(
 );
 
 /// Custom CRDTs have them, too.
-pub const STALENESS: [Metric; 4] = [
+pub const STALENESS: [Metric; 5] = [
     Metric::number(
         "stale_reads",
         "",
-        "share of the reads of single documents that lack a write acknowledged before they began",
+        "share of the reads of single documents that lack a write acknowledged before they began, even one that they show overwritten",
     ),
     Metric::samples(
         "stale_age_ms",
@@ -45,6 +45,11 @@ pub const STALENESS: [Metric; 4] = [
         "backward_reads",
         "",
         "share of the reads of closed clients that lack a write which the same client has read before",
+    ),
+    Metric::number(
+        "older_reads",
+        "",
+        "share of the reads of single documents that return an older value: they are stale, and show no later write in its place",
     ),
 ];
 
@@ -103,9 +108,13 @@ pub(crate) fn all() -> Vec<Metric> {
         ),
         metric("tombstones", "", "tombstones at the end, on the first replica that is up"),
         total("collected", "", "tombstones removed, summed over all replicas"),
-        total("sessions", "", "sessions that were completed or given up, counted by their openers"),
+        total("sessions", "", "sessions that have ended, or are open at the end"),
         total("given_up", "", "sessions that replicas gave up"),
-        total("session_bytes", "B", "bytes of all sessions, with frames but without documents"),
+        total(
+            "session_bytes",
+            "B",
+            "bytes of all sessions, also those open at the end, with frames but without documents",
+        ),
         total("document_bytes", "B", "bytes of documents that sessions transferred"),
         total("documents_moved", "", "documents that sessions transferred"),
         total("items_touched", "", "entries, ranges and cells that the openers of sessions examined"),
@@ -184,6 +193,7 @@ pub(crate) fn directions() -> Directions {
             "sync_all_bytes",
             "sync_round_trips",
             "stale_reads",
+            "older_reads",
             "stale_age_ms",
             "missed_own_writes",
             "backward_reads",

@@ -10,8 +10,11 @@ use super::{Bully, Config, Message, Parameters, Phase};
 use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, directions_of,
-    leader_fact, leaderless_reason, metrics_of, unused_by_all,
+    leader_fact, leaderless_reason, metrics_of, unused_without_disk,
 };
+
+const SLOW_NETWORK: &str = "A round trip takes longer than bully's default timeout, so nodes take higher ones for dead. Raise \
+    `answer_timeout` and `coordinator_timeout` in `[params.bully]`.";
 
 impl Subject for Bully {
     type Settings = Parameters;
@@ -25,7 +28,7 @@ impl Subject for Bully {
     }
 
     fn unused_keys(_: &Parameters, _: u32) -> Vec<UnusedKey> {
-        unused_by_all()
+        unused_without_disk()
     }
 
     fn metrics() -> Vec<Metric> {
@@ -34,6 +37,14 @@ impl Subject for Bully {
 
     fn declarations() -> Declarations<Self> {
         let mut declarations = Declarations::default().with_directions(directions_of::<Self>());
+        declarations.fit_to_hardware = Some(|hardware, configs: &[&Config], _| {
+            crate::timeouts::fitting(
+                hardware,
+                "answer_timeout",
+                configs[0].parameters.answer_timeout,
+                SLOW_NETWORK,
+            )
+        });
         declarations.readers = |config: &Config, key| {
             // The highest node waits for nobody.
             let nodes = 0..config.voters.last()?.0;

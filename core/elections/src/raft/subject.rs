@@ -1,6 +1,5 @@
 //! Raft's election as a subject of experiments.
 
-use seedbed_contract::hardware::{Fitting, ModelRemarks};
 use seedbed_contract::policy::{Decision, EndHooks, Meter, Policies, Scope};
 use seedbed_contract::raw::RawWriter;
 use seedbed_contract::{
@@ -18,6 +17,9 @@ use crate::{
 
 const LACKS_CHECK_QUORUM: &str = "`pre_vote` is set without `check_quorum`: under a partial partition, a leader that has lost its \
     majority can keep all others from being elected. Set `check_quorum = true`";
+
+const SLOW_NETWORK: &str = "A round trip takes longer than Raft's default timeout, so campaigns end before their votes arrive. Raise \
+    `timeout_min` and `timeout_max`.";
 
 impl Subject for Raft {
     type Settings = Parameters;
@@ -45,11 +47,16 @@ impl Subject for Raft {
     fn declarations() -> Declarations<Self> {
         let mut declarations = Declarations::default().with_directions(directions_of::<Self>());
         declarations.footprint = |_, whole| Some(whole.without_short_log(super::RECORDS_MAX.into()));
-        declarations.fit_to_hardware = Some(|_, configs: &[&Config], _| {
-            let mut remarks = ModelRemarks::default();
+        declarations.fit_to_hardware = Some(|hardware, configs: &[&Config], _| {
+            let mut fitting = crate::timeouts::fitting(
+                hardware,
+                "timeout_min",
+                configs[0].parameters.timeout_min,
+                SLOW_NETWORK,
+            );
             let has_leases = configs.iter().any(|config| config.parameters.lease);
-            remarks.inapplicable_checks.extend((!has_leases).then_some("no-two-leases"));
-            Fitting { change: None, parameter: "", value: None, remarks }
+            fitting.remarks.inapplicable_checks.extend((!has_leases).then_some("no-two-leases"));
+            fitting
         });
         declarations.warning_for_operator = |config: &Config| {
             (config.parameters.pre_vote && !config.parameters.check_quorum).then_some(LACKS_CHECK_QUORUM)

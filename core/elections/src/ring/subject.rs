@@ -10,8 +10,11 @@ use super::{Config, Leg, Message, Order, Parameters, Phase, Ring};
 use crate::raw::ElectionWriter;
 use crate::{
     CONDITIONS, Class, Command, ElectionProbe, Elector, Kind, Load, PROMISES, ROLES, Reply, directions_of,
-    leader_fact, leaderless_reason, metrics_of, unused_by_all,
+    leader_fact, leaderless_reason, metrics_of, unused_without_disk,
 };
+
+const SLOW_NETWORK: &str = "A round trip takes longer than the ring's default timeout, so nodes repeat tokens and skip live successors. \
+    Raise `hop_timeout` and `election_timeout` in `[params.ring]`.";
 
 impl Subject for Ring {
     type Settings = Parameters;
@@ -29,7 +32,7 @@ impl Subject for Ring {
     }
 
     fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
-        let mut keys = unused_by_all();
+        let mut keys = unused_without_disk();
         if parameters.order != Order::Random {
             keys.push(UnusedKey::new("params.ring_seed", "only `order = \"random\"` reads it"));
         }
@@ -41,7 +44,11 @@ impl Subject for Ring {
     }
 
     fn declarations() -> Declarations<Self> {
-        Declarations::default().with_directions(directions_of::<Self>())
+        let mut declarations = Declarations::default().with_directions(directions_of::<Self>());
+        declarations.fit_to_hardware = Some(|hardware, configs: &[&Config], _| {
+            crate::timeouts::fitting(hardware, "hop_timeout", configs[0].parameters.hop_timeout, SLOW_NETWORK)
+        });
+        declarations
     }
 
     fn raw_writer(_: &Config, nodes: u32) -> Option<Box<dyn RawWriter<Self>>> {

@@ -4,7 +4,7 @@ use seedbed_contract::{Check, Declarations, Dice, FaultKind, Metric, Subject, Tu
 
 use super::probe::{CHECKS, CONDITIONS, METRICS, directions};
 use super::{Command, Config, Parameters, Standing, Swim, SwimProbe};
-use crate::unused_by_all;
+use crate::unused_without_disk;
 
 impl Subject for Swim {
     type Settings = Parameters;
@@ -18,7 +18,7 @@ impl Subject for Swim {
     }
 
     fn unused_keys(parameters: &Parameters, _: u32) -> Vec<UnusedKey> {
-        let mut keys = unused_by_all();
+        let mut keys = unused_without_disk();
         if !parameters.awareness {
             keys.push(UnusedKey::new("params.awareness_max", "only `awareness = true` reads it"));
         }

@@ -54,7 +54,8 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], _: &dyn Any) -> 
         config.slow_disk = slow_disk;
         Ok(())
     });
-    Fitting { change: is_changed.then_some(change), parameter: "node", value, remarks }
+    let parameters = value.map(|value| vec![("node", value)]);
+    Fitting { change: is_changed.then_some(change), parameters, remarks }
 }
 
 fn in_class(

@@ -129,6 +129,7 @@ impl Subject for DistriCloud {
                 "max_to_published",
             ]);
         let mut declarations = Declarations::default().with_directions(directions);
+        declarations.needs_retransmissions = true;
         declarations.retries.is_definite_failure = |reply| matches!(reply, Reply::Refused(_));
         declarations.whole_run_metrics =
             &["open", "stuck", "makespan_s", "wait_min_s", "mean_to_published", "max_to_published"];

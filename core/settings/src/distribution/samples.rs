@@ -4,7 +4,8 @@ use super::{LONGEST, Reading};
 use crate::Duration;
 use crate::table::margins::read_rows;
 use crate::table::notes::Notes;
-use crate::table::{Cell, Columns, Table, TableError, Unit, Wanted};
+
+use crate::table::{Cell, Columns, Table, TableError, Unit, Wanted, excerpt, is_round_trip};
 
 /// The largest number of samples in a file.
 pub const SAMPLES_MAX: usize = 10_000_000;
@@ -24,12 +25,17 @@ pub const LATENCY: [&str; 11] = [
     "oneway",
 ];
 
+/// What a file of samples holds.
+#[derive(Debug)]
+pub(super) struct Samples {
+    pub(super) values: Vec<Duration>,
+    pub(super) reading: Reading,
+    /// What shows that they are round trips, as a clause.
+    pub(super) round_trips: Option<String>,
+}
+
 /// Reads the samples of a text. `share` is the part of each that counts: a half for the way of a round trip.
-pub(super) fn samples(
-    text: &str,
-    keys: &Columns,
-    share: f64,
-) -> Result<(Vec<Duration>, Reading), TableError> {
+pub(super) fn samples(text: &str, keys: &Columns, share: f64) -> Result<Samples, TableError> {
     // Who names a column knows of a table.
     if keys.column.is_none()
         && let Some(line) = hops(text)
@@ -78,7 +84,14 @@ pub(super) fn samples(
         reading.remarks.push(format!("rows without a value: {missing}"));
     }
     notes.add_to(&mut reading);
-    Ok((samples, reading))
+    let round_trips = match is_ping {
+        true => Some("`ping` measures round trips".into()),
+        false => table
+            .round_trips(&body, column)
+            .or_else(|| table.comments().find(|it| is_round_trip(it)).map(str::to_owned))
+            .map(|title| format!("{:?} speaks of round trips", excerpt(&title))),
+    };
+    Ok(Samples { values: samples, reading, round_trips })
 }
 
 /// The unit of the numbers without one: what the file says, or the user, who must not contradict each other.
@@ -155,7 +168,7 @@ mod tests {
     use crate::table::Decimal;
 
     fn read(text: &str) -> Result<Vec<u64>, String> {
-        let (samples, _) = samples(text, &Columns::default(), 1.0).map_err(|error| error.to_string())?;
+        let samples = samples(text, &Columns::default(), 1.0).map_err(|error| error.to_string())?.values;
         Ok(samples.iter().map(|sample| sample.as_nanos() / 1_000).collect())
     }
 
@@ -194,7 +207,7 @@ mod tests {
         let keys = Columns { unit: Some(Unit::Us), decimal: Some(Decimal::Comma), ..Columns::default() };
         let text = "64 bytes from 10.0.0.1: icmp_seq=1 ttl=57 time=12.125 ms\n";
         assert_eq!(
-            samples(text, &keys, 0.5).map(|(samples, _)| samples),
+            samples(text, &keys, 0.5).map(|samples| samples.values),
             Ok(vec![Duration::from_nanos(6_062_500)])
         );
     }
@@ -203,6 +216,19 @@ mod tests {
     fn the_code_of_a_response_is_no_measurement() {
         let error = samples("response_code,took\n200,1.5\n404,2.5\n", &Columns::default(), 1.0).unwrap_err();
         assert!(error.problem.ends_with("(found \"took\")"), "{error}");
+    }
+
+    #[test]
+    fn a_unit_never_overrides_a_fitting_title() {
+        assert_eq!(
+            read("startMs,method,latency,responseCode\n350,GET,17,200\n910,GET,48,200\n"),
+            Ok(vec![17_000, 48_000])
+        );
+        assert_eq!(read("latency_ms,response_code\n17,200\n48,404\n"), Ok(vec![17_000, 48_000]));
+        for text in ["elapsed_s,latency\n0.3,17\n0.9,48\n", "startMillis,tookMillis\n350,17\n910,48\n"] {
+            let error = read(text).unwrap_err();
+            assert!(error.contains("say which, by the key `column`"), "{error}");
+        }
     }
 
     #[test]

@@ -3,7 +3,7 @@
 
 use thiserror::Error;
 
-use super::samples::samples;
+use super::samples::{Samples, samples};
 use super::{Distribution, DistributionError, Files, GAMMA_SHAPES, SIGMA_MAX, WEIBULL_SHAPES};
 use crate::Duration;
 use crate::settings;
@@ -90,8 +90,8 @@ variants! {
             file: String, in 1..=4_096;
             /// How to read the table.
             columns: Columns, flat;
-            /// Whether the numbers are round trips, of which a draw takes half.
-            rtt: bool = false;
+            /// Whether the numbers are round trips, of which a draw takes half. A latency needs it if the file speaks of round trips.
+            rtt: Option<bool> = None;
             /// The changes to every draw.
             adjust: Adjust, flat;
         }
@@ -133,6 +133,16 @@ pub enum DistributionSpecError {
         /// A description of the problem.
         problem: String,
     },
+    /// The samples seem to be round trips, and stand for one direction.
+    #[error(
+        "{file}: {evidence}: say `rtt = true` to use half of each, or `rtt = false` if these are one-way latencies"
+    )]
+    RoundTrips {
+        /// The path of the file, as the user wrote it.
+        file: String,
+        /// What shows it.
+        evidence: String,
+    },
 }
 
 impl DistributionSpec {
@@ -148,6 +158,19 @@ impl DistributionSpec {
     /// If the file cannot be read or does not hold samples, or if the parameters are wrong. Parameters that
     /// were read as settings are never wrong.
     pub fn build(&self, files: &dyn Files) -> Result<Distribution, DistributionSpecError> {
+        self.build_for(files, false)
+    }
+
+    /// The same for the time that a message takes in one direction.
+    ///
+    /// # Errors
+    /// Also if the samples are round trips by their file's own words, and `rtt` is not set.
+    #[doc(hidden)]
+    pub fn build_one_way(&self, files: &dyn Files) -> Result<Distribution, DistributionSpecError> {
+        self.build_for(files, true)
+    }
+
+    fn build_for(&self, files: &dyn Files, is_one_way: bool) -> Result<Distribution, DistributionSpecError> {
         let (distribution, adjust) = match self {
             Self::Constant { value } => return Ok(Distribution::constant(*value)?),
             Self::Uniform { from, to, adjust } => (Distribution::uniform(*from, *to)?, adjust),
@@ -161,16 +184,27 @@ impl DistributionSpec {
             }
             Self::Empirical { file, columns, rtt, adjust } => {
                 let unreadable = |reason| DistributionSpecError::Unreadable { file: file.clone(), reason };
-                let share = if *rtt { 0.5 } else { 1.0 };
+                let share = if *rtt == Some(true) { 0.5 } else { 1.0 };
                 let malformed = |TableError { line, problem, .. }: TableError| {
                     DistributionSpecError::Malformed { file: file.clone(), line: line as usize, problem }
                 };
                 let measured = || -> Result<_, DistributionSpecError> {
                     let text = files.read(file).map_err(unreadable)?;
-                    let (samples, reading) = samples(&text, columns, share).map_err(malformed)?;
-                    Ok((Distribution::empirical(&samples)?, reading))
+                    let Samples { values, reading, round_trips } =
+                        samples(&text, columns, share).map_err(malformed)?;
+                    if let Some(evidence) = round_trips.filter(|_| is_one_way && rtt.is_none()) {
+                        return Err(DistributionSpecError::RoundTrips { file: file.clone(), evidence });
+                    }
+                    Ok((Distribution::empirical(&values)?, reading))
                 };
-                (files.shared_reading(file, &format!("{file:?} {columns:?} {rtt}"), measured)?, adjust)
+                (
+                    files.shared_reading(
+                        file,
+                        &format!("{file:?} {columns:?} {rtt:?} {is_one_way}"),
+                        measured,
+                    )?,
+                    adjust,
+                )
             }
         };
         Ok(distribution.shifted(adjust.shift).at_least(adjust.min))
@@ -305,7 +339,7 @@ mod tests {
 
     fn read_by(text: &str, columns: Columns) -> Result<Distribution, DistributionSpecError> {
         let (file, adjust) = ("rtt.csv".into(), Adjust::default());
-        let spec = DistributionSpec::Empirical { file, columns, rtt: false, adjust };
+        let spec = DistributionSpec::Empirical { file, columns, rtt: None, adjust };
         spec.build(&|path: &str| match path {
             "rtt.csv" => Ok(text.to_owned()),
             _ => Err("no such file".into()),
@@ -351,7 +385,7 @@ mod tests {
         let halved = DistributionSpec::Empirical {
             file: "rtt.csv".into(),
             columns: Columns::default(),
-            rtt: true,
+            rtt: Some(true),
             adjust: Adjust::default(),
         };
         assert_eq!(halved.build(&|_: &str| Ok("rtt\n2\n4\n8\n".into())), Ok(meant));
@@ -395,7 +429,7 @@ mod tests {
             ),
             (
                 "min,max\n1,2\n2,5\n",
-                "rtt.csv, line 1: the measurement may stand in several columns: say which, by `column = \"min\"` (found \
+                "rtt.csv, line 1: the measurement may stand in several columns: say which, by the key `column` (found \
                  \"min\", \"max\")",
             ),
         ] {
@@ -408,7 +442,7 @@ mod tests {
         assert!(unknown.contains("no column \"rtt\": the table has \"min\", \"max\""), "{unknown}");
         let file = "x.csv".into();
         let columns = Columns::default();
-        let elsewhere = DistributionSpec::Empirical { file, columns, rtt: false, adjust: Adjust::default() };
+        let elsewhere = DistributionSpec::Empirical { file, columns, rtt: None, adjust: Adjust::default() };
         assert_eq!(elsewhere.build(&no_files).unwrap_err().to_string(), "x.csv: there are no files");
     }
 
@@ -433,6 +467,28 @@ mod tests {
                     prop_assert!(spec.build(&no_files).is_ok(), "{spec:?}");
                 }
             }
+        }
+    }
+
+    #[test]
+    fn round_trips_are_no_latency_until_a_key_says_what_they_are() {
+        let spec = |rtt| DistributionSpec::Empirical {
+            file: "a".into(),
+            columns: Columns::default(),
+            rtt,
+            adjust: Adjust::default(),
+        };
+        for text in
+            ["rtt_ms\n8\n", "# rtt in ms\n8\n", "64 bytes from 10.0.0.1: icmp_seq=1 ttl=57 time=8 ms\n"]
+        {
+            let files = |_: &str| Ok(text.to_owned());
+            let mean = |rtt| spec(rtt).build_one_way(&files).map(|built| built.mean());
+            assert!(mean(None).unwrap_err().to_string().contains("say `rtt = true`"), "{text}");
+            assert_eq!(
+                [mean(Some(true)), mean(Some(false))],
+                [4, 8].map(|millis| Ok(Duration::from_millis(millis)))
+            );
+            assert!(spec(None).build(&files).is_ok(), "a time of service may be a round trip");
         }
     }
 }

@@ -10,7 +10,7 @@ pub mod text;
 use thiserror::Error;
 
 pub use fields::json_fields;
-pub use swf::{ARRIVALS_MAX, Arrival, swf, swf_reading};
+pub use swf::{ARRIVALS_MAX, Arrival, swf, swf_with_reading};
 
 /// A mistake in a text.
 #[derive(Clone, Debug, Eq, Error, PartialEq)]

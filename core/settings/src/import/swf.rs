@@ -23,7 +23,7 @@ pub struct Arrival {
     pub run: Option<Duration>,
     /// The run time that the user requested.
     pub estimate: Option<Duration>,
-    /// The number of processors that the job requests. If the log lacks it, the number that the job got.
+    /// The number of processors that the job held. If the log lacks it, the number that the job requested.
     pub processors: Option<u32>,
     /// The number of the user who owns the job.
     pub user: Option<u32>,
@@ -58,35 +58,72 @@ const FIELDS: [&str; 18] = [
 /// one arrives at time 0, whatever the log counts from.
 ///
 /// If a job was swapped out, the log has a line for the whole job, and one for each part (status 2, 3 and 4). The parts
-/// are left out.
+/// are left out. So are jobs that never started, and those without a run time, unless no job has one.
 ///
 /// # Errors
 /// The first mistake, by line and column.
 pub fn swf(text: &str) -> Result<Vec<Arrival>, ImportError> {
+    swf_with_reading(text).map(|(jobs, _)| jobs)
+}
+
+/// The same, with the way in which the log was read.
+///
+/// # Errors
+/// The first mistake, by line and column.
+pub fn swf_with_reading(text: &str) -> Result<(Vec<Arrival>, Reading), ImportError> {
     let mut arrivals: Vec<Arrival> = Vec::new();
+    let mut never_started = 0;
     for line in lines(text, ';') {
         if arrivals.len() == ARRIVALS_MAX {
             let problem = format!("there is one more job, expected at most {ARRIVALS_MAX}");
             return Err(ImportError::text(line.number, 1, problem));
         }
-        arrivals.extend(arrival(line)?);
+        match record(line)? {
+            Record::Job(job) => arrivals.push(job),
+            Record::NeverStarted => never_started += 1,
+            Record::Part => {}
+        }
     }
+    let listed = arrivals.len() + never_started;
+    // Among measured run times, one that is made up would be load that the machine never had.
+    let has_run_times = arrivals.iter().any(|job| job.run.is_some());
+    arrivals.retain(|job| job.run.is_some() || !has_run_times);
     arrivals.cold_sort_by_key(|job| job.submit);
     let first = arrivals.first().map_or(Duration::ZERO, |job| job.submit);
     arrivals.iter_mut().for_each(|job| job.submit = job.submit - first);
-    Ok(arrivals)
+
+    let mut reading = Reading::new("Standard Workload Format", arrivals.len(), "job")
+        .with_span(arrivals.last().map(|job| job.submit))
+        .with_detail("unit: s");
+    let skipped = listed - arrivals.len();
+    if skipped > 0 {
+        let counts = [(never_started, "without a start"), (skipped - never_started, "without a run time")];
+        let reasons: Vec<String> = counts
+            .iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, why)| format!("{count} {why}"))
+            .collect();
+        reading.remarks.push(format!("jobs skipped: {skipped} of {listed} ({})", reasons.join(", ")));
+    }
+    if !has_run_times {
+        reading.remarks.push("no job has a run time".into());
+    }
+    Ok((arrivals, reading))
 }
 
-/// Describes the jobs that [`swf`] has read.
-#[must_use]
-pub fn swf_reading(jobs: &[Arrival]) -> Reading {
-    Reading::new("Standard Workload Format", jobs.len(), "job")
-        .with_span(jobs.last().map(|job| job.submit))
-        .with_detail("unit: s")
+/// What a line holds.
+enum Record {
+    Job(Arrival),
+    /// A job that left the queue before it had a processor.
+    NeverStarted,
+    /// A part of a job that was swapped out.
+    Part,
 }
 
-/// Reads a line. Returns none if it is a part of a job.
-fn arrival(line: Line<'_>) -> Result<Option<Arrival>, ImportError> {
+/// The status of a job that was cancelled, before or after its start.
+const CANCELLED: u64 = 5;
+
+fn record(line: Line<'_>) -> Result<Record, ImportError> {
     let mut words = line.words();
     let mut fields = [None; FIELDS.len()];
     for (nth, (field, name)) in fields.iter_mut().zip(FIELDS).enumerate() {
@@ -112,18 +149,25 @@ fn arrival(line: Line<'_>) -> Result<Option<Arrival>, ImportError> {
     else {
         return Err(ImportError::text(line.number, 1, "fields are missing, expected 18"));
     };
-    if matches!(status.whole()?, Some(2..=4)) {
-        return Ok(None);
+    let status = status.whole()?;
+    if matches!(status, Some(2..=4)) {
+        return Ok(Record::Part);
     }
-    let processors = match requested.count()? {
-        None => allocated.count()?,
-        known => known,
+    let allocated = allocated.count()?.filter(|count| *count > 0);
+    let is_cancelled = status == Some(CANCELLED);
+    let has_never_started = match run.time()? {
+        Some(run) => run.is_zero() && (is_cancelled || allocated.is_none()),
+        None => is_cancelled && allocated.is_none(),
     };
+    if has_never_started {
+        return Ok(Record::NeverStarted);
+    }
+    let processors = allocated.or(requested.count()?);
     let memory = match requested_memory.kilobytes()? {
         None => used.kilobytes()?,
         known => known,
     };
-    Ok(Some(Arrival {
+    Ok(Record::Job(Arrival {
         job: job.required(job.whole()?)?,
         submit: submit.required(submit.time()?)?,
         run: run.time()?,

@@ -255,6 +255,12 @@ impl Table<'_> {
             let row = (body.first..self.rows()).find(is_text).unwrap_or(body.first);
             return Err(self.no_number(row, facts.column, super::time::EXPECTED));
         }
+        // Weaker evidence only chooses among the titles that fit, and the columns of dates.
+        let is_date = |facts: &&&Facts| wanted.is_moment && (facts.moments > 0 || facts.is_epoch);
+        let has_worded = numbers.iter().any(|facts| is_worded(&facts));
+        let numbers = narrowed(numbers, |facts| !has_worded || is_worded(facts) || is_date(facts));
+        let numbers =
+            narrowed(numbers, |facts| wanted.is_moment || !has_worded || !rivals::is_property(title(facts)));
         // Times go up, so a column beside them that goes up and down does not hold times.
         let is_time = |facts: &&&Facts| !wanted.is_moment || facts.climbs;
         let numbers = narrowed(numbers, is_time);
@@ -266,8 +272,9 @@ impl Table<'_> {
         };
         let left = narrowed(numbers, |facts| !is_row(facts) && (wanted.is_moment || !facts.is_epoch));
         let left = narrowed(left, |facts| !is_no_time(title(facts)));
-        let is_date = |facts: &&&Facts| wanted.is_moment && (facts.moments > 0 || facts.is_epoch);
-        let has_unit = |facts: &&&Facts| body.unit(facts.column).is_some();
+        // In `elapsed_s,latency`, the unit does not tell which is the measurement.
+        let has_unit =
+            |facts: &&&Facts| (wanted.is_moment || !has_worded) && body.unit(facts.column).is_some();
         let ways: [&dyn Fn(&&&Facts) -> bool; 3] = [&|_| true, &is_date, &has_unit];
         for way in ways {
             if let [one] = left.iter().filter(way).collect::<Vec<_>>().as_slice() {
@@ -275,6 +282,9 @@ impl Table<'_> {
             }
         }
         if left.is_empty() {
+            if let Some(error) = self.unknown_date().filter(|_| wanted.is_moment) {
+                return Err(error);
+            }
             // The first row may be titles.
             let row = usize::from(self.rows() > 1);
             let found = excerpt(self.text(row, 0));
@@ -282,9 +292,8 @@ impl Table<'_> {
         }
         let names: Vec<String> = left.iter().map(|facts| body.name(facts.column)).take(10).collect();
         let problem = format!(
-            "{} may stand in several columns: say which, by `column = {}` (found {})",
+            "{} may stand in several columns: say which, by the key `column` (found {})",
             wanted.what,
-            names[0],
             names.join(", ")
         );
         Err(self.wrong(body.first.saturating_sub(1), left[0].column, problem))

@@ -1,11 +1,23 @@
 //! Dates and times of day, as people and programs write them.
 
+use std::borrow::Cow;
+use std::ops::RangeInclusive;
+
+use jiff::civil::{Date, Time};
+use jiff::fmt::rfc2822::DateTimeParser;
+use jiff::fmt::strtime::BrokenDownTime;
+use jiff::fmt::temporal::Pieces;
+use jiff::tz::Offset;
+use jiff::{SignedDuration, Timestamp};
+
 /// A second, in nanoseconds.
 pub(super) const SECOND: i64 = 1_000_000_000;
-const MONTHS: [&str; 12] =
-    ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 /// No date is longer, in bytes.
-const LONGEST: usize = 40;
+const LONGEST: usize = 80;
+/// Other numbers are hardly years, and their nanoseconds would not fit 64 bits.
+const YEARS: RangeInclusive<i16> = 1970..=2200;
+/// The zones that RFC 2822 names. It counts any other name as UTC, which would hide a change to summer time.
+const ZONES_OF_MAIL: [&str; 10] = ["UT", "GMT", "EST", "EDT", "CST", "CDT", "MST", "MDT", "PST", "PDT"];
 
 /// What comes first in dates such as `1/2/2024`. Other forms leave nothing open: `2024-01-31`, `31.1.2024` and
 /// `31/Jan/2024`.
@@ -42,6 +54,20 @@ pub(super) fn is_day(text: &str) -> bool {
 /// Whether a text is a time of day, also without seconds.
 pub(super) fn is_clock(text: &str) -> bool {
     text.is_ascii() && text.len() < LONGEST && clock(text).is_some()
+}
+
+/// Whether a text has a year and a time of day or a month's name, but cannot be read as a date.
+pub(super) fn is_unknown_form(text: &str) -> bool {
+    let is_year = |word: &str| word.len() == 4 && word.parse().is_ok_and(|year| YEARS.contains(&year));
+    let is_month = |word: &str| ["%b", "%B"].iter().any(|format| BrokenDownTime::parse(format, word).is_ok());
+    let has_clock = text
+        .as_bytes()
+        .array_windows()
+        .any(|[hour, sign, minute]| hour.is_ascii_digit() && *sign == b':' && minute.is_ascii_digit());
+    text.len() <= LONGEST
+        && text.split(|letter: char| !letter.is_ascii_digit()).any(is_year)
+        && (has_clock || text.split(|letter: char| !letter.is_alphabetic()).any(is_month))
+        && !is_moment(text)
 }
 
 impl Dates {
@@ -81,142 +107,123 @@ impl Dates {
 
     pub(super) fn stamp(self, text: &str) -> Option<Stamp> {
         // Web servers write brackets around them.
-        let text = text.trim_start_matches('[').trim_end_matches(']');
-        if !text.starts_with(|first: char| first.is_ascii_digit()) || text.len() > LONGEST || !text.is_ascii()
-        {
+        let text = text.strip_prefix('[').map_or(text, |text| text.trim_end_matches(']'));
+        if text.len() > LONGEST || !text.is_ascii() {
             return None;
         }
-        let sign = text.chars().find(|letter| !letter.is_ascii_digit())?;
-        if sign == ':' {
-            let has_seconds = text.matches(':').count() == 2;
-            return clock(text).filter(|_| has_seconds).map(Stamp::Clock);
+        let text = &*cut_to_nanoseconds(text);
+        // This sees every cell of a table, so the beginning of a text chooses the few formats that are tried.
+        let digits = leading_digits(text);
+        match (digits, *text.as_bytes().get(digits)?) {
+            (0, _) if text.as_bytes().get("Wed".len()) == Some(&b',') => of_mail(text),
+            (1 | 2, b':') if text.matches(':').count() == 2 => {
+                clock(text).map(|time| Stamp::Clock(since_midnight(time)))
+            }
+            (1 | 2, b'/') if self == Self::DayFirst => {
+                formatted(text, &["%d/%m/%Y", "%d/%m/%y", "%d/%b/%Y", "%d/%b/%y"])
+            }
+            (1 | 2, b'/') => formatted(text, &["%m/%d/%Y", "%m/%d/%y", "%d/%b/%Y", "%d/%b/%y"]),
+            (1 | 2, b'-') if self == Self::DayFirst => formatted(text, &["%d-%m-%Y", "%d-%b-%Y"]),
+            (1 | 2, b'-') => formatted(text, &["%m-%d-%Y", "%d-%b-%Y"]),
+            (1 | 2, b'.') => formatted(text, &["%d.%m.%Y", "%d.%b.%Y"]),
+            (1 | 2, b' ') => formatted(text, &["%d %b %Y", "%d %B %Y"]).or_else(|| of_mail(text)),
+            (4, b'-') => of_iso_8601(text).or_else(|| formatted(text, &["%Y-%m-%d"])),
+            (4, b'/') => formatted(text, &["%Y/%m/%d"]),
+            (4, b'.') => formatted(text, &["%Y.%m.%d"]),
+            // The basic format of ISO 8601, also with other signs in the place of its `T`.
+            (8, b'T' | b't' | b' ' | b'-' | b'_') => match leading_digits(&text[9..]) {
+                4 | 6 => of_iso_8601(&format!("{}T{}", &text[..8], &text[9..])),
+                1 | 2 => formatted(&format!("{} {}", &text[..8], &text[9..]), &["%Y%m%d"]),
+                _ => None,
+            },
+            _ => None,
         }
-        if let Some(extended) = with_signs(text) {
-            return self.stamp(&extended);
+    }
+}
+
+/// Leaves out the digits of a time's fraction after the ninth.
+fn cut_to_nanoseconds(text: &str) -> Cow<'_, str> {
+    let Some(start) = text.rfind(['.', ',']).map(|sign| sign + 1) else { return text.into() };
+    match leading_digits(&text[start..]) {
+        digits @ 10.. if text.contains(':') => [&text[..start + 9], &text[start + digits..]].concat().into(),
+        _ => text.into(),
+    }
+}
+
+fn leading_digits(text: &str) -> usize {
+    text.bytes().take_while(u8::is_ascii_digit).count()
+}
+
+/// Also with the name of a zone in brackets, as RFC 9557 has it. Only the offset counts.
+fn of_iso_8601(text: &str) -> Option<Stamp> {
+    let pieces = Pieces::parse(text).ok()?;
+    stamp_of(pieces.date(), pieces.time(), pieces.to_numeric_offset().unwrap_or(Offset::UTC))
+}
+
+/// RFC 2822, which HTTP uses, too.
+fn of_mail(text: &str) -> Option<Stamp> {
+    let (_, zone) = text.rsplit_once(' ')?;
+    if zone.starts_with(char::is_alphabetic) && !ZONES_OF_MAIL.contains(&zone) {
+        return None;
+    }
+    let moment = Offset::UTC.to_datetime(DateTimeParser::new().parse_timestamp(text).ok()?);
+    stamp_of(moment.date(), Some(moment.time()), Offset::UTC)
+}
+
+/// A date in the first of these formats that fits. A time of day and a zone may follow.
+fn formatted(text: &str, formats: &[&str]) -> Option<Stamp> {
+    formats.iter().find_map(|format| {
+        let (date, length) = BrokenDownTime::parse_prefix(format, text).ok()?;
+        let rest = &text[length..];
+        // Spreadsheets shorten the year, but then a time follows.
+        if leading_digits(rest) > 0 || format.ends_with("%y") && !rest.contains(':') {
+            return None;
         }
-        let (days, rest) = self.date(text, sign)?;
         let rest = rest.trim_start_matches(['T', 't', ' ', ':']);
         let (time, zone) = rest.split_at(rest.find(['Z', 'z', '+', '-', 'U', 'G']).unwrap_or(rest.len()));
-        let midnight = (days * 1_440 - ahead(zone)?) * 60 * SECOND;
-        match time.trim() {
-            "" => Some(Stamp::Day(midnight)),
-            time => Some(Stamp::Moment(midnight + clock(time)?)),
-        }
-    }
-
-    /// The days since 1970, and what follows the date.
-    fn date(self, text: &str, sign: char) -> Option<(i64, &str)> {
-        if !['-', '/', '.'].contains(&sign) {
-            return None;
-        }
-        let mut parts = text.splitn(3, sign);
-        let (first, second, rest) = (parts.next()?, parts.next()?, parts.next()?);
-        let (last, rest) =
-            rest.split_at(rest.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(rest.len()));
-        // Spreadsheets shorten the year, but then a time follows.
-        let is_short = sign == '/' && last.len() == 2 && rest.contains(':');
-        let year = if is_short { format!("20{last}") } else { last.to_owned() };
-        let named = MONTHS.iter().position(|month| second.eq_ignore_ascii_case(month));
-        let days = match named {
-            _ if first.len() == 4 => days([first, second, last]),
-            Some(month) => days([&year, &(month + 1).to_string(), first]),
-            None if sign == '.' || self == Self::DayFirst => days([&year, second, first]),
-            None => days([&year, first, second]),
-        };
-        Some((days?, rest))
-    }
+        let time = if time.is_empty() { None } else { Some(clock(time.trim_end())?) };
+        stamp_of(date.to_date().ok()?, time, offset(zone)?)
+    })
 }
 
-/// A moment in the basic format of ISO 8601 or a similar one, such as `20240131T105400Z`, with dashes and colons.
-fn with_signs(text: &str) -> Option<String> {
-    let digits = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
-    if digits(text) != "YYYYMMDD".len() {
+fn stamp_of(date: Date, time: Option<Time>, offset: Offset) -> Option<Stamp> {
+    if !YEARS.contains(&date.year()) {
         return None;
     }
-    let time = text[8..].strip_prefix(['T', 't', ' ', '-', '_'])?;
-    let time = match digits(time) {
-        6 => format!("{}:{}:{}", &time[..2], &time[2..4], &time[4..]),
-        4 => format!("{}:{}", &time[..2], &time[2..]),
-        1 | 2 => time.to_owned(),
-        _ => return None,
-    };
-    Some(format!("{}-{}-{} {time}", &text[..4], &text[4..6], &text[6..8]))
+    let moment = offset.to_timestamp(date.to_datetime(time.unwrap_or(Time::MIN))).ok()?;
+    let nanos = i64::try_from(moment.as_nanosecond()).ok()?;
+    Some(if time.is_some() { Stamp::Moment(nanos) } else { Stamp::Day(nanos) })
 }
 
-/// The date `days` days after the beginning of 1970, such as `2024-01-31`. It must be before 2100, which is no leap year.
+/// The date `days` days after the beginning of 1970, such as `2024-01-31`.
 pub(super) fn written_day(days: i64) -> String {
-    const DAYS_OF_FOUR_YEARS: i64 = 4 * 365 + 1;
-    let mut year = 1970 + days / DAYS_OF_FOUR_YEARS * 4;
-    let mut rest = days % DAYS_OF_FOUR_YEARS;
-    loop {
-        for (month, length) in (1..).zip(month_lengths(year)) {
-            if rest < length {
-                return format!("{year}-{month:02}-{:02}", rest + 1);
-            }
-            rest -= length;
+    Offset::UTC.to_datetime(Timestamp::UNIX_EPOCH + SignedDuration::from_hours(days * 24)).date().to_string()
+}
+
+/// A zone such as `Z`, `UTC` or `+02:00`.
+fn offset(zone: &str) -> Option<Offset> {
+    match ["Z", "z", "UTC", "GMT"].iter().find_map(|name| zone.strip_prefix(name)).unwrap_or(zone) {
+        "" => Some(Offset::UTC),
+        shift => {
+            ["%z", "%:::z"].iter().find_map(|format| BrokenDownTime::parse(format, shift).ok()?.offset())
         }
-        year += 1;
     }
 }
 
-const fn month_lengths(year: i64) -> [i64; 12] {
-    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    [31, if is_leap { 29 } else { 28 }, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
-}
-
-/// How many minutes a zone such as `Z`, `UTC` or `+02:00` is ahead of UTC.
-fn ahead(zone: &str) -> Option<i64> {
-    let shift = zone.trim_start_matches(['Z', 'z', 'U', 'T', 'C', 'G', 'M']);
-    if shift.is_empty() {
-        return Some(0);
-    }
-    let digits: String = shift.strip_prefix(['+', '-'])?.chars().filter(|letter| *letter != ':').collect();
-    let minutes = digits.get(2..).filter(|minutes| !minutes.is_empty()).unwrap_or("0");
-    let minutes = whole(digits.get(..2)?, 0, 14)? * 60 + whole(minutes, 0, 59)?;
-    Some(if shift.starts_with('-') { -minutes } else { minutes })
-}
-
-/// A time of day, such as `10:54`, `10:54:00.250` or `10:54 PM`, in nanoseconds.
-fn clock(text: &str) -> Option<i64> {
-    let end = text.len().saturating_sub(2);
-    let is_half = |half: &str| text.get(end..).is_some_and(|last| last.eq_ignore_ascii_case(half));
-    let (has_half, is_late) = (is_half("am") || is_half("pm"), is_half("pm"));
-    let text = if has_half { text[..end].trim_end() } else { text };
-    let mut parts = text.splitn(3, ':');
-    let hours = match whole(parts.next()?, 0, 23)? {
-        hours if !has_half => hours,
-        hours @ 1..=12 => hours % 12 + if is_late { 12 } else { 0 },
+/// A time of day, such as `10:54`, `10:54:00.250` or `10:54 PM`.
+fn clock(text: &str) -> Option<Time> {
+    let format = match (text.matches(':').count(), text.ends_with(['m', 'M'])) {
+        (1, false) => "%H:%M",
+        (1, true) => "%I:%M %p",
+        (2, false) => "%H:%M:%S%.f",
+        (2, true) => "%I:%M:%S%.f %p",
         _ => return None,
     };
-    let minutes = hours * 60 + whole(parts.next()?, 0, 59)?;
-    let (seconds, fraction) = match parts.next() {
-        None => (0, ""),
-        Some(seconds) => {
-            let (seconds, fraction) = seconds.split_once(['.', ',']).unwrap_or((seconds, ""));
-            (whole(seconds, 0, 60)?, fraction)
-        }
-    };
-    if !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
-        return None;
-    }
-    let digits = fraction.bytes().chain(std::iter::repeat(b'0')).take(9);
-    Some((minutes * 60 + seconds) * SECOND + digits.fold(0, |sum, digit| sum * 10 + i64::from(digit - b'0')))
+    Time::strptime(format, text.replace(',', ".")).ok()
 }
 
-/// The days from 1970 to a year, month and day of the Gregorian calendar.
-fn days([year, month, day]: [&str; 3]) -> Option<i64> {
-    let (month, year) = (whole(month, 1, 12)?, whole(year, 1970, 2_200)?);
-    let days = month_lengths(year);
-    let day = whole(day, 1, days[month as usize - 1])?;
-    let before: i64 = days[..month as usize - 1].iter().sum();
-    let leaps = |year: i64| year / 4 - year / 100 + year / 400;
-    Some((year - 1970) * 365 + leaps(year - 1) - leaps(1969) + before + day - 1)
-}
-
-fn whole(text: &str, least: i64, most: i64) -> Option<i64> {
-    let is_short = (1..=4).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
-    let value: i64 = is_short.then(|| text.parse().ok())??;
-    (least..=most).contains(&value).then_some(value)
+fn since_midnight(time: Time) -> i64 {
+    time.duration_since(Time::MIN).as_nanos() as i64
 }
 
 #[cfg(test)]
@@ -238,6 +245,17 @@ mod tests {
             "2/29/24 10:54:01 AM",
             "29.02.2024 10:54:01",
             "[29/Feb/2024:10:54:01 +0000]",
+            "2024-02-29T11:54:01+01:00[Europe/Berlin]",
+            "20240229T105401Z",
+            "29/Feb/24 10:54:01",
+            "2024-02-29 10:54:01.000000000999",
+            "20240229-105401",
+            "Thu, 29 Feb 2024 10:54:01 GMT",
+            "Thu, 29 Feb 2024 05:54:01 EST",
+            "29 Feb 2024 12:54:01 +0200",
+            "29 Feb 2024 10:54:01",
+            "29 February 2024 10:54:01",
+            "29-Feb-2024 10:54:01",
         ] {
             assert_eq!(seconds(text), Some(1_709_204_041.0), "{text}");
         }
@@ -261,6 +279,21 @@ mod tests {
             "12.345.678",
         ] {
             assert_eq!(seconds(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn what_only_looks_like_a_date_has_an_unknown_form() {
+        for text in [
+            "2024-01-31 10:54:00 CET",
+            "Wed, 31 Jan 2024 10:54:00 CET",
+            "March 1st, 2024",
+            "2024-02-30 10:00",
+        ] {
+            assert!(is_unknown_form(text), "{text}");
+        }
+        for text in ["2024-01-31 10:54:00", "web-2024-1", "10:54", "May"] {
+            assert!(!is_unknown_form(text), "{text}");
         }
     }
 

@@ -415,9 +415,23 @@ impl<'a> Table<'a> {
                      `decimal = \"comma\"` or `decimal = \"point\"`"
                 )
             }
+            _ if date::is_unknown_form(self.text(row, column)) => {
+                format!(
+                    "{found:?} is no date, or has an unknown form: write it like `2024-01-31 10:54:00+01:00`"
+                )
+            }
             _ => format!("expected {expected}, found {found:?}"),
         };
         self.wrong(row, column, problem)
+    }
+
+    /// The error for the first cell that looks like a date, but cannot be read as one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unknown_date(&self) -> Option<TableError> {
+        let mut cells = (0..self.rows()).flat_map(|row| (0..self.len(row)).map(move |column| (row, column)));
+        let (row, column) = cells.find(|(row, column)| date::is_unknown_form(self.text(*row, *column)))?;
+        Some(self.no_number(row, column, "a date"))
     }
 }
 

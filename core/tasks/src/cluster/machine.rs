@@ -233,7 +233,9 @@ impl Machine for ReplicatedHub {
     fn opening(rules: &Rules, opening: Opening) -> Option<Arc<Change>> {
         let Opening { now, wall, is_first } = opening;
         let next_copy = first_copy_at(wall);
-        let mut events = vec![rules.event(), Event::Clock { epoch: Time(wall.0.saturating_sub(now.0)) }];
+        // A new leader may not have applied its log yet. If it must keep the validation of that log, its rules follow later.
+        let mut events = Vec::from_iter((is_first || !rules.keeps_validation).then(|| rules.event()));
+        events.push(Event::Clock { epoch: Time(wall.0.saturating_sub(now.0)) });
         events.extend((!is_first).then_some(Event::Resumed { next_copy }));
         events.push(Event::Led);
         Some(Arc::new(Change::Events(events)))

@@ -56,6 +56,9 @@ settings! {
         pub anonymous: bool = false;
         /// A deliberate bug, to test that checks find it.
         pub flaw: Flaw = Flaw::None;
+        /// If true, `validation` applies only to a new log, and an existing one keeps its policy. A deployed node sets it if its file
+        /// names no trust policy.
+        pub keeps_validation: bool = false;
     }
     verify = Parameters::consistent;
 }
@@ -121,6 +124,7 @@ impl Default for Parameters {
             saboteur: Vec::new(),
             anonymous: false,
             flaw: Flaw::None,
+            keeps_validation: false,
         }
     }
 }
@@ -200,6 +204,7 @@ impl Config {
             ..parameters.hub.clone()
         };
         let mut rules = Rules::new(&hub, &parameters.trust, comparator);
+        rules.keeps_validation = parameters.keeps_validation;
         if !parameters.any_hub {
             rules.topology.workers =
                 nodes.saturating_sub(if parameters.hubs_compute { 0 } else { replicas }) as usize;
@@ -260,6 +265,10 @@ impl Config {
         }
         self.offers = Arc::clone(offers);
         let rules = Arc::make_mut(&mut self.rules);
+        if let Some(round_trip) = offers.round_trip {
+            self.parameters.hub.round_trip = Some(round_trip);
+            rules.set_round_trip(round_trip);
+        }
         rules.topology.paths.clone_from(&offers.paths);
         rules.topology.latencies.clone_from(&offers.latencies);
         if !offers.by_node.is_empty() {

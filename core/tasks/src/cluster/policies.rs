@@ -12,13 +12,10 @@ const BUILT_IN_TRUST: &[&str] =
     &["overlap", "matches", "quorum", "threshold", "confidence", "prior", "spot_checks", "weight", "audits"];
 
 pub(crate) fn decisions() -> Vec<Decision> {
-    let mut trust = Decision::new::<dyn TrustPolicy>(
+    let trust = Decision::new::<dyn TrustPolicy>(
         "how many copies to compute, which answer to accept, and how trust changes",
     )
     .chosen_by::<trust::Validation>(Key::Param("validation"));
-    trust.default_note = Some(
-        "the default `policy.trust = \"credibility\"` runs tasks several times; `policy.trust = \"none\"` runs each once",
-    );
     vec![
         Decision::new::<dyn NodePolicy>("which worker gets a task")
             .chosen_by::<hub::NodePolicy>(Key::Param("node"))

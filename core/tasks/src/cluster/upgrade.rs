@@ -55,8 +55,13 @@ impl HubNode {
             return;
         }
         self.upgraded_to = version;
-        let rules = self.config.rules.for_protocol(version);
-        if self.hub().rules().decisions_version() < rules.decisions_version() {
+        let mut rules = self.config.rules.for_protocol(version);
+        let is_later = self.hub().rules().decisions_version() < rules.decisions_version();
+        if rules.keeps_validation {
+            rules = rules.with_validation(self.hub().rules().validation());
+        }
+        // With `keeps_validation`, the term has opened without rules, so the other parameters take effect only now.
+        if is_later || rules.keeps_validation {
             let change = Arc::new(Change::Events(vec![rules.event()]));
             self.with_log(|log, cx| log.change(change, cx), cx);
         }

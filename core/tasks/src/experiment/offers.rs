@@ -3,17 +3,18 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use seedbed_contract::NodeId;
 use seedbed_contract::hardware::{
     Bandwidths, Fitting, Hardware, Latencies, ModelRemarks, NodeHardware, Reconfigure,
 };
 use seedbed_contract::settings::{Setting, Value};
+use seedbed_contract::{Duration, NodeId};
 
 use super::links::Links;
 use crate::cluster::{Config, KINDS_MAX, Load, WorkerSpec, Workflow};
 use crate::hub::encoding::tags::WorkerProperty;
 use crate::hub::time_sharing::core_slots;
 use crate::hub::{Binding, DagPolicy};
+use crate::trust::Saboteur;
 
 const SPARE_CORES: &str = "`cpu.cores` gives a worker no more tasks than the `cores` of `params.worker`, nor do those of a class: \
     remove one of the two";
@@ -43,6 +44,9 @@ const UNSENT_OUTPUT: &str =
 const LATE_BINDING: &str = "Late binding hides differences of node policies, which choose only among workers with room. \
     With `params.binding = \"push\"`, tasks queue at the chosen worker.";
 
+const UNCHOSEN_TRUST: &str = "saboteurs give wrong answers, so the scenario must name a trust policy: write \
+    `policy.trust = \"credibility\"`, or `\"none\"` to accept each first answer";
+
 /// The workers on the machines of a scenario.
 #[derive(Debug, Default)]
 pub(crate) struct Offers {
@@ -52,6 +56,8 @@ pub(crate) struct Offers {
     pub(crate) paths: Option<Bandwidths>,
     pub(crate) latencies: Option<Latencies>,
     pub(crate) is_time_shared: bool,
+    /// The value of `params.round_trip`, if plans need it and the scenario leaves it out.
+    pub(crate) round_trip: Option<Duration>,
 }
 
 /// The keys that a node's entry of `params.worker` has.
@@ -77,6 +83,12 @@ impl Written {
 pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any) -> Fitting<Config> {
     let loads: &Vec<Load> = loads.downcast_ref().expect("the loads of this protocol");
     let hub = configs[0];
+    if lacks_trust_policy(hardware, configs, loads) {
+        let refusal: Reconfigure<Config> = Box::new(|_| Err(UNCHOSEN_TRUST.into()));
+        return Fitting { change: Some(refusal), parameters: None, remarks: ModelRemarks::default() };
+    }
+    let has_plans = hub.parameters.hub.dag != DagPolicy::None
+        || hub.rules.custom_policies().any(|policy| policy.kind == "workflow");
     let is_passed_on = loads.iter().any(|load| passes_data_on(load) || load.has_homes());
     let has_input = loads.iter().any(may_have_input);
     let has_data = is_passed_on || has_input;
@@ -91,6 +103,9 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
     let mut remarks = ModelRemarks::default();
     let mut offers = Offers { is_time_shared: hardware.is_time_shared, ..Offers::default() };
     offers.latencies = loads.iter().any(Load::offloads).then(|| hardware.latencies.clone());
+    if has_plans && hub.parameters.hub.round_trip.is_none() && !hardware.has_past {
+        offers.round_trip = longest_round_trip(&hardware.latencies, hub);
+    }
     let mut has_own_rate = Vec::new();
     for (node, machine) in (0..).map(NodeId).zip(&hardware.machines) {
         let config = configs[node.0 as usize];
@@ -139,11 +154,12 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
         && links.are_unequal()
     {
         offers.paths = Some(links.into_paths(has_own_rate));
-        let has_plans = hub.parameters.hub.dag != DagPolicy::None
-            || hub.rules.custom_policies().any(|policy| policy.kind == "workflow");
         remarks.notes.extend(has_plans.then_some(MEAN_RATES));
     }
     remark_on_loads(loads, hub, &mut remarks);
+    if hardware.has_faults && loads.iter().any(passes_data_on) {
+        remarks.notes.push(LOST_DATA);
+    }
     if loads.iter().any(has_times) && offers.by_node.iter().any(|offer| offer.speed != 1.0) {
         remarks.notes.push(UNUSED_SPEED);
     }
@@ -160,10 +176,30 @@ pub(crate) fn fit(hardware: &Hardware<'_>, configs: &[&Config], loads: &dyn Any)
     if (0..configs.len()).all(is_unchanged) {
         offers.by_node.clear();
     }
-    let value = offers.as_kinds(hub).and_then(|kinds| kinds.write());
+    let parameters = offers.as_kinds(hub).and_then(|kinds| kinds.write()).map(|kinds| {
+        let round_trip = offers.round_trip.write().map(|time| ("round_trip", time));
+        [("worker", kinds)].into_iter().chain(round_trip).collect()
+    });
     let offers = Arc::new(offers);
     let change: Reconfigure<Config> = Box::new(move |config| config.set_offers(&offers));
-    Fitting { change: Some(change), parameter: "worker", value, remarks }
+    Fitting { change: Some(change), parameters, remarks }
+}
+
+/// Whether some worker lies, and nothing says how the hub treats answers. Any default would decide the experiment in silence.
+fn lacks_trust_policy(hardware: &Hardware<'_>, configs: &[&Config], loads: &[Load]) -> bool {
+    let lies = |(node, config): (u32, &&Config)| {
+        config.saboteur(NodeId(node)).is_some_and(|conduct| !matches!(conduct, Saboteur::Slow { .. }))
+    };
+    let is_chosen = hardware.machines[0].written("validation").is_some()
+        || configs[0].rules.custom_policies().any(|policy| policy.kind == "trust")
+        || !loads.is_empty() && loads.iter().all(|load| load.submissions.validation.is_some());
+    !is_chosen && (0..).zip(configs).any(lies)
+}
+
+/// The longest mean time from a hub to another node and back.
+fn longest_round_trip(latencies: &Latencies, config: &Config) -> Option<Duration> {
+    let pairs = config.hubs().flat_map(|hub| (0..config.nodes).map(move |node| (hub, NodeId(node))));
+    pairs.map(|(hub, node)| latencies.between(hub, node) + latencies.between(node, hub)).max()
 }
 
 fn remark_on_loads(loads: &[Load], hub: &Config, remarks: &mut ModelRemarks) {
@@ -173,10 +209,7 @@ fn remark_on_loads(loads: &[Load], hub: &Config, remarks: &mut ModelRemarks) {
     if loads.iter().all(|load| load.submissions.workflow.is_none()) {
         remarks.inapplicable_checks.push("dependencies-are-respected");
     }
-    if loads.iter().any(passes_data_on) {
-        remarks.notes.push(LOST_DATA);
-    }
-    if loads.iter().any(|load| load.has_outputs() && !load.offloads()) {
+    if loads.iter().any(|load| load.has_outputs_of_jobs() && !load.offloads()) {
         remarks.notes.push(UNSENT_OUTPUT);
     }
     if loads.iter().any(|load| load.submissions.priority != loads[0].submissions.priority) {

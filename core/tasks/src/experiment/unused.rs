@@ -22,6 +22,17 @@ const READERS_OF_RECORDS: &[&str] = &[
     "policy.batch",
 ];
 
+const READERS_OF_OUTPUTS: &[&str] = &[
+    "workload.command.offload",
+    "policy.trust",
+    "policy.node",
+    "policy.queue",
+    "policy.workflow",
+    "policy.batch",
+];
+const UNREAD_OUTPUT: &str = "without `offload`, nothing reads it, so it is neither sent nor lost. For the data that the tasks of a \
+    workflow pass on, write `workflow.data`";
+
 pub(crate) fn keys(parameters: &Parameters) -> Vec<UnusedKey> {
     let Parameters { hub, trust, saboteur, .. } = parameters;
     let mut keys = vec![
@@ -30,6 +41,7 @@ pub(crate) fn keys(parameters: &Parameters) -> Vec<UnusedKey> {
             "clocks.skew",
             "no figure depends on the wall clock. `clocks.drift_ppm` changes the timers",
         ),
+        UnusedKey::new("fault.grace", "a worker that leaves hands its tasks back at once"),
         UnusedKey::on_real_engine(
             "workload.command.program",
             "its workers list no programs, so these tasks fail",
@@ -39,6 +51,9 @@ pub(crate) fn keys(parameters: &Parameters) -> Vec<UnusedKey> {
             "real workers all compute at the speed of this machine",
         ),
     ];
+    let mut output = UnusedKey::new("workload.command.output", UNREAD_OUTPUT);
+    output.unless = READERS_OF_OUTPUTS;
+    keys.push(output);
     let mut need = |paths: &[&'static str], is_met: bool, setting: &str, unless| {
         if !is_met {
             keys.extend(paths.iter().map(|path| {
@@ -94,7 +109,7 @@ pub(crate) fn keys(parameters: &Parameters) -> Vec<UnusedKey> {
     need(
         &["params.queue", "policy.queue"],
         hub.queue != QueuePolicy::Edf,
-        "a `deadline` in `[workload.command]`; without one, `edf` acts like `first-fit`",
+        "a `deadline` in `[workload.command]`; without one, `edf` acts like `easy`",
         &["workload.command.deadline", "command", "policy.queue"],
     );
     let has_plan = !matches!(hub.dag, DagPolicy::None | DagPolicy::DynamicList);

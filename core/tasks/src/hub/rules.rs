@@ -29,8 +29,8 @@ settings! {
         /// Policy for workflows: the order of their tasks, and the workers for them. Takes precedence over
         /// `queue` and `node`.
         pub dag: DagPolicy = DagPolicy::None;
-        /// A task waits for its planned worker until this many times its planned end, counted from the
-        /// submission, and a second more.
+        /// A task waits for its planned worker until this many times its planned end with all round trips, counted from
+        /// the submission, and a second more.
         pub plan_times: u32 = 2, in 1..=1_000;
         /// The time at which the hub binds a task to a worker.
         pub binding: Binding = Binding::Late;
@@ -87,6 +87,9 @@ settings! {
         pub seat_after_lease: bool = false;
         /// Which of equally good workers gets a task (`shortest-queue`, `least-loaded`, `power-of-d`). Default: `random`.
         pub ties: Option<Ties> = None;
+        /// The longest round trip between a hub and a worker, which plans allow for. Default: that of a scenario's network, and
+        /// else 100 ms.
+        pub round_trip: Option<Duration> = None, in Duration::ZERO..=Duration::from_secs(86_400);
     }
 }
 
@@ -117,7 +120,8 @@ choice! {
 /// - 10: the jobs of version 9 are dropped. Graceful shutdowns of workers have a limit of their own. Only compared programs are judged.
 ///   Policies that balance load draw among ties. In a simulation, lost results are computed again, and uploads occupy no capacity.
 /// - 11: the run of a native program keeps its lease while its worker is registered, and is killed if another has replaced it. After a
-///   restore, the numbers of tasks jump, and programs wait for the runs that the hub has forgotten.
+///   restore, the numbers of tasks jump, and programs wait for the runs that the hub has forgotten. Plans allow for round trips.
+///   `fair`, `priority` and `edf` make reservations, and a task without one holds no workers.
 pub(super) const LATEST_DECISIONS_VERSION: u32 = 11;
 const PROTOCOL_9_DECISIONS_VERSION: u32 = 10;
 const PROTOCOL_8_DECISIONS_VERSION: u32 = 9;
@@ -127,6 +131,11 @@ const PROTOCOL_5_DECISIONS_VERSION: u32 = 6;
 const PROTOCOL_4_DECISIONS_VERSION: u32 = 5;
 /// The latest version of the decisions that all supported releases know. They would treat a later version like this one, and diverge.
 const COMPATIBLE_DECISIONS_VERSION: u32 = 4;
+
+/// The default of `round_trip`: about that between two continents.
+const USUAL_ROUND_TRIP: Duration = Duration::from_millis(100);
+/// A step of a plan takes one round trip for its result and the next assignment, and one for its data or for the log.
+const ROUND_TRIPS_PER_STEP: u64 = 2;
 
 /// The rules by which a hub decides: its parameters, its policies and the version of its decisions.
 #[derive(Clone, Debug)]
@@ -138,6 +147,8 @@ pub struct Rules {
     /// The validation policies, one for each of [`Validation::ALL`].
     policies: Vec<Policy>,
     validation: Validation,
+    /// Whether `validation` yields to that of an existing log. This is no part of the log.
+    pub(crate) keeps_validation: bool,
     pub(super) comparator: Comparator,
     /// The lowest and the highest trust.
     pub(super) trust: (Fixed, Fixed),
@@ -190,6 +201,7 @@ impl Rules {
             is_logged: false,
             policies: Validation::ALL.iter().map(policy).collect(),
             validation: trust.validation,
+            keeps_validation: false,
             comparator,
             trust: (Fixed::of(trust.lowest), Fixed::of(trust.highest.max(trust.lowest))),
             keys: Keys::from_seed(0),
@@ -202,7 +214,49 @@ impl Rules {
     /// Clones the rules with version 0 of the decisions, which applies to logs that hold no rules.
     #[must_use]
     pub fn of_early_logs(&self) -> Self {
-        Self { decisions: 0, ..self.clone() }
+        // Such a log names no policy, and was written under the default of its time.
+        let validation = if self.keeps_validation { Validation::Credibility } else { self.validation };
+        Self { decisions: 0, ..self.with_validation(validation) }
+    }
+
+    /// The policy for tasks that name none.
+    pub(crate) const fn validation(&self) -> Validation {
+        self.validation
+    }
+
+    /// Clones the rules with another policy for tasks that name none.
+    pub(crate) fn with_validation(&self, validation: Validation) -> Self {
+        let trust_parameters = trust::Parameters { validation, ..self.trust_parameters.clone() };
+        Self { validation, trust_parameters, ..self.clone() }
+    }
+
+    pub(crate) const fn set_round_trip(&mut self, round_trip: Duration) {
+        self.hub.round_trip = Some(round_trip);
+    }
+
+    /// The time that the messages of one step of a plan may take.
+    pub(super) fn messages_per_step(&self) -> Duration {
+        let round_trip = self.hub.round_trip.unwrap_or(USUAL_ROUND_TRIP);
+        if self.decisions >= 11 { round_trip * ROUND_TRIPS_PER_STEP } else { Duration::ZERO }
+    }
+
+    /// Whether the first task in line gets a reservation under this queue policy.
+    pub(super) const fn reserves_under(&self, queue: QueuePolicy) -> bool {
+        match queue {
+            QueuePolicy::Easy => true,
+            QueuePolicy::Fair | QueuePolicy::Priority | QueuePolicy::Edf => self.decisions >= 11,
+            _ => false,
+        }
+    }
+
+    /// Whether a task holds the free workers if it can get no reservation, because a worker that it needs is away.
+    pub(super) const fn holds_without_reservation(&self) -> bool {
+        self.decisions < 11
+    }
+
+    /// Whether reservations count in whole seconds even for the tasks that take less than one.
+    pub(super) const fn rounds_short_tasks(&self) -> bool {
+        self.decisions < 11
     }
 
     /// Clones the rules with the version of the decisions that all supported releases know.

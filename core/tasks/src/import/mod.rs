@@ -94,7 +94,9 @@ pub(crate) fn workflow_with_reading(text: &str, unit: Duration) -> Result<(Workf
         (wfcommons::read(text)?, "WfCommons")
     } else if begins("<") {
         (dax::read(text)?, "DAX")
-    } else if ["digraph", "strict", "/*", "//"].into_iter().any(begins) {
+    } else if ["digraph", "strict", "/*", "//"].into_iter().any(begins)
+        || seedbed_contract::import::dot::is_dot(text)
+    {
         (dot::read(text, unit)?, "DOT")
     } else if first.is_some_and(|line| line.words().count() > 1 || line.has([',', ';', '\t'])) {
         (table::dependencies(text, unit)?, "table of dependencies")

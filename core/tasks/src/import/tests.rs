@@ -18,8 +18,8 @@ const SWF: &str = "\
 ; Version: 2.2
 ; Made for this test
   1    0  4  90.5  8  88.21  -1  8  120  -1  1  3  1  -1  1  1 -1 -1
-  2   60 -1    -1 16     -1 512 -1   -1  -1  0 -1 -1  -1 -1 -1 -1 -1
-  3   60 -1     0 -1     -1 512  4   -1  1024  0 7 -1  -1 -1 -1 -1 -1
+  2   60 -1    30 16     -1 512 -1   -1  -1  0 -1 -1  -1 -1 -1 -1 -1
+  3   60 -1     1 -1     -1 512  4   -1  1024  0 7 -1  -1 -1 -1 -1 -1
 ";
 
 const WFCOMMONS: &str = r#"{
@@ -86,7 +86,7 @@ fn arrivals_are_read() {
     let second = Arrival {
         job: 2,
         submit: Duration::from_secs(60),
-        run: None,
+        run: Some(Duration::from_secs(30)),
         estimate: None,
         processors: Some(16),
         user: None,
@@ -95,7 +95,7 @@ fn arrivals_are_read() {
     let third = Arrival {
         job: 3,
         submit: Duration::from_secs(60),
-        run: Some(Duration::ZERO),
+        run: Some(Duration::from_secs(1)),
         estimate: None,
         processors: Some(4),
         user: Some(7),
@@ -303,12 +303,34 @@ fn a_graph_in_dot_is_read() {
     assert_eq!(works(&graph), [3_000_000_000, 500_000_000, 1_000_000_000]);
     assert_eq!((edges(&graph), &*graph.task(1).name), (vec![(0, 1, 20), (1, 2, 20)], "b c"));
     for (from, to, expected) in [
-        ("}", "", "line 4, column 1: the text ends, expected a task or `}`"),
+        ("}", "", "line 4, column 1: the text ends, expected a node or `}`"),
         ("5e8", "-1", "line 3, column 1: `-1`, expected a size, at least 0"),
         ("d [", "a [", "line 5, column 1: task `b c` needs itself: it lies on a cycle"),
-        ("-> d", "-> ;", "line 4, column 1: `;`, expected the name of a task"),
+        ("-> d", "-> ;", "line 4, column 1: `;`, expected a node, and `->` between nodes"),
     ] {
         assert_eq!(told(workflow(&text.replacen(from, to, 1), UNIT)), expected);
+    }
+}
+
+#[test]
+fn defaults_ports_groups_and_subgraphs_mean_what_they_mean_in_graphviz() {
+    let text = r#"strict DiGraph { graph [size="7,7"]; early; Node [shape=box, size=2e9]; edge [size=5];
+  subgraph cluster_x { node [size="3" + "e9"]; a; early }
+  b:s -> { a c:n:w } -> d; b -> a [size=7]; d [size=""] }"#;
+    let graph = workflow(text, Duration::from_secs(1)).unwrap().graph;
+    assert_eq!(works(&graph), [1, 3, 2, 2, 1].map(|seconds| seconds * 1_000_000_000));
+    let mut found = edges(&graph);
+    found.sort();
+    assert_eq!(found, [(1, 4, 5), (2, 1, 7), (2, 3, 5), (3, 4, 5)]);
+    for (text, cause) in [
+        ("graph { a -- b }", "need a direction"),
+        ("digraph { a } digraph { b }", "nothing after the graph"),
+        ("digraph { { a b } [size=1] }", "no size after a subgraph"),
+        ("digraph { subgraph s { a } b -> subgraph s { } }", "a new name for a subgraph"),
+        ("digraph { subgraph s { node [size=1] } subgraph s { a } }", "a new name after a subgraph"),
+    ] {
+        let message = told(workflow(text, UNIT));
+        assert!(message.contains(cause), "{text}: {message}");
     }
 }
 

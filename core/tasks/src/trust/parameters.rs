@@ -44,7 +44,7 @@ settings! {
     /// Parameters of validation.
     pub struct Parameters {
         /// Policy that decides which answer the hub accepts.
-        pub validation: Validation = Validation::Credibility;
+        pub validation: Validation = Validation::None;
         /// Number of workers that run a task, unless the task sets its own (`districloud`, `quorum`).
         pub overlap: u32 = 3, in 1..=64;
         /// Number of equal answers that end a vote (`m-first`).

@@ -52,8 +52,11 @@ fn cases() -> Vec<Case> {
 
 fn empty_hub(moves_data: bool) -> ReplicatedHub {
     let tags = if moves_data { vec!["seedbed:shared-links".into()] } else { Vec::new() };
-    let parameters =
-        Parameters { worker: vec![WorkerSpec { tags, ..WorkerSpec::default() }], ..Parameters::default() };
+    let parameters = Parameters {
+        worker: vec![WorkerSpec { tags, ..WorkerSpec::default() }],
+        keeps_validation: true,
+        ..Parameters::default()
+    };
     ReplicatedHub::new(&Arc::new(Config::new(&parameters, 7).unwrap().rules.of_early_logs()))
 }
 

@@ -122,8 +122,12 @@ impl FileUsage<'_> {
         let workloads = scenario.workload.iter().zip(sent.iter().copied());
         match used {
             RowsUsed::Chosen(count) => _ = self.rows_used.insert(*count),
+            // Such a run ends with its work, at a time that no table has. So later faults are not cut short.
+            RowsUsed::Faults(times)
+                if scenario.is_open_ended()
+                    && times.iter().any(|at| *at >= Time::ZERO + scenario.duration()) => {}
             RowsUsed::Faults(times) => {
-                let due = times.iter().filter(|at| **at < Time::ZERO + scenario.run.duration).count();
+                let due = times.iter().filter(|at| **at < Time::ZERO + scenario.duration()).count();
                 self.rows_used.insert(due as u64);
                 self.limits.extend((due < times.len()).then_some("`run.duration`"));
                 self.limits

@@ -22,9 +22,12 @@ fn advice_for_run(run: &FinishedRun, point: &Point, columns: &[String]) -> Optio
             Some(Value::Number(number)) => *number as u64,
             _ => 0,
         };
-    let end = scenario.run.duration + scenario.run.heal;
+    let end = scenario.duration_max() + scenario.run.heal;
     let commands_max = scenario.workload.iter().map(|it| it.count).fold(0, u64::saturating_add);
-    let never_stops = scenario.workload.iter().any(|it| it.stop.is_none_or(|stop| stop >= end));
+    let never_stops = scenario.workload.iter().any(|it| match scenario.is_open_ended() {
+        true => !it.is_finite(),
+        false => it.stop.is_none_or(|stop| stop >= end),
+    });
     let sends_to_the_end = never_stops && (1..commands_max).contains(&count("commands"));
     // A write may still spread although it has its reply. A timeout is censored, too, but no more time would end it.
     let is_spreading = sends_to_the_end
@@ -33,16 +36,16 @@ fn advice_for_run(run: &FinishedRun, point: &Point, columns: &[String]) -> Optio
     if count("open") == 0 && !is_spreading {
         return None;
     }
-    Some(match (point.can_end_when_done, sends_to_the_end) {
-        (true, true) => {
-            "To let open work finish, set `workload.stop` and `run.end_when = \"all-done\"`, and raise `run.duration`."
-        }
-        (true, false) => {
-            "To let open work finish, set `run.end_when = \"all-done\"`, and raise `run.duration`."
-        }
-        (false, true) => {
+    Some(match (scenario.run.duration, sends_to_the_end) {
+        // A write needs time to spread after the last reply.
+        (_, true) if !point.can_end_when_done => {
             "To let open work finish, set `workload.stop` to a time well before the end of the run."
         }
-        (false, false) => "To let open work finish, raise `run.duration`.",
+        (None, true) => "To let open work finish, set `workload.stop` or `workload.count`.",
+        (Some(_), true) => {
+            "To let open work finish, set `workload.stop` or `workload.count`, and remove `run.duration`."
+        }
+        (Some(_), false) => "To let open work finish, raise or remove `run.duration`.",
+        (None, false) => "To let open work finish, end the faults that hold it up, or set `run.duration`.",
     })
 }

@@ -32,7 +32,7 @@ pub(crate) fn setup_rows(experiment: &Experiment) -> Vec<About> {
     let further = [
         ("cluster", describe_section(points, &["nodes"], |scenario| Some(&scenario.cluster))),
         ("classes", describe_classes(points)),
-        ("network", describe_section(points, &["retransmit"], |scenario| Some(&scenario.network))),
+        ("network", describe_network(points)),
         ("overlay", describe_section(points, &[], |scenario| scenario.overlay.as_ref())),
         ("disks", describe_section(points, &[], |scenario| Some(&scenario.disk))),
         ("clocks", describe_section(points, &[], |scenario| Some(&scenario.clocks))),
@@ -155,10 +155,19 @@ fn distinct_values(points: &[Point], what: impl Fn(&Scenario) -> String) -> Stri
     all.join(" / ")
 }
 
+/// `retransmit` shows only if some point has it on. A stored scenario of an earlier release has it off without saying so.
+fn describe_network(points: &[Point]) -> String {
+    let retransmits = points.iter().any(|point| point.scenario.network.retransmits());
+    describe_section(points, if retransmits { &[] } else { &["retransmit"] }, |scenario| {
+        Some(&scenario.network)
+    })
+}
+
 fn describe_duration(scenario: &Scenario) -> String {
+    let extension = if scenario.is_open_ended() { ", or until the workload is done" } else { "" };
     match scenario.run.heal {
-        heal if heal.is_zero() => scenario.run.duration.to_string(),
-        heal => format!("{} and {heal} after healing", scenario.run.duration),
+        heal if heal.is_zero() => format!("{}{extension}", scenario.duration()),
+        heal => format!("{}{extension} and {heal} after healing", scenario.duration()),
     }
 }
 

@@ -255,7 +255,7 @@ fn idle(experiment: &Experiment, tables: &mut reports::Experiment) {
             at_s: None,
             message: format!(
                 "no client sent a command in {runs} runs of {}: compare the times in [workload] with `run.duration`",
-                at.scenario.run.duration,
+                at.scenario.duration(),
             ),
             command: replay_command(experiment, at, *seed),
         });

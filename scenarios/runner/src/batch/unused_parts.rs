@@ -212,12 +212,14 @@ fn describe_points(points: &[&Point]) -> String {
 
 fn describe_reason(part: Part, reason: Reason, point: &Point) -> String {
     let run = &point.scenario.run;
+    let duration = point.scenario.duration();
     let ends_early = run.end_when.is_some();
     match (part, reason) {
         (Part::Workload(_), Reason::NotDue) => "its clients sent no command".into(),
-        (Part::Command(_), Reason::NotDue) => format!("the run ends at {}", run.duration + run.heal),
+        (_, Reason::NotDue) if point.scenario.is_open_ended() => "it was not due before the run ended".into(),
+        (Part::Command(_), Reason::NotDue) => format!("the run ends at {}", duration + run.heal),
         (_, Reason::NotDue) if ends_early => "it was not due before `run.end_when` or `run.duration`".into(),
-        (_, Reason::NotDue) => format!("it was not due within `run.duration` = {}", run.duration),
+        (_, Reason::NotDue) => format!("it was not due within `run.duration` = {duration}"),
         (Part::Workload(_), Reason::NoTarget) => "`to` never selected a node".into(),
         (Part::Command(_), Reason::NoTarget) => "its node never took it".into(),
         (Part::Link(_), Reason::NoTarget) => {

@@ -10,6 +10,7 @@ pub mod driver;
 mod early_end;
 pub(crate) mod elections;
 pub mod event_loop;
+pub mod extension;
 mod idle_timers;
 mod memory_savings;
 pub mod no_effect;

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use seedbed_contract::ordered::OrderedSet;
-use seedbed_contract::{CommandId, Findings, Subject};
+use seedbed_contract::{CommandId, Findings, Subject, Time};
 use seedbed_sim::fault::{Impact, Kind};
 use seedbed_sim::{DiskModel, Usage};
 
@@ -85,14 +85,13 @@ impl Plan {
             }
         }
         for (index, command) in self.script.command.iter().enumerate() {
-            if command.at >= self.duration + self.heal {
-                add(Part::Command(index), Reason::NotDue);
-            } else if !delivered.contains(&CommandId(FIRST_ID + index as u64 + 1)) {
-                add(Part::Command(index), Reason::NoTarget);
+            if !delivered.contains(&CommandId(FIRST_ID + index as u64 + 1)) {
+                let is_due = command.at < self.duration + self.heal;
+                add(Part::Command(index), if is_due { Reason::NoTarget } else { Reason::NotDue });
             }
         }
         for (index, crash) in self.script.crash.iter().enumerate() {
-            if crash.at >= self.duration {
+            if Time::ZERO + crash.at >= self.latest_healing() {
                 add(Part::Crash(index), Reason::NotDue);
             } else if evidence.usage.is_some_and(|usage| !usage.has_crashed_at(&crash.point())) {
                 add(Part::Crash(index), Reason::NoMatch);

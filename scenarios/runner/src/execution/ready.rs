@@ -212,7 +212,14 @@ impl<P: Subject> Ready for PreparedRun<P> {
     }
 
     fn memory_needed(&self) -> u64 {
-        let commands = self.plan.clients.iter().map(|clients| clients.expected_commands(self.plan.duration));
+        let commands = self.plan.clients.iter().map(|clients| {
+            let runs_to_its_end = self.plan.is_open_ended && clients.is_finite;
+            clients.expected_commands(if runs_to_its_end {
+                crate::scenario::DURATION_MAX
+            } else {
+                self.plan.duration
+            })
+        });
         // Workloads share the limits of their protocol, so the sum could be too high.
         let needs = self
             .loads

@@ -79,7 +79,7 @@ impl<P: Subject> Run<'_, P> {
     pub(super) fn run_to_end(&mut self, log: &mut Option<&mut dyn Watch<P>>) {
         let plan = &self.prepared.plan;
         let (healing, heal) = (Time::ZERO + self.duration, self.trial.map_or(plan.heal, |trial| trial.heal));
-        self.world.plan_healing(healing);
+        self.world.plan_healing(if self.is_open_ended() { Time::MAX } else { healing });
         // Nothing changes between events, so it is enough to evaluate each condition when it begins to apply, and after every event.
         let warmup = Time::ZERO + plan.warmup;
         let beginnings = self.conditions.beginnings();
@@ -98,10 +98,13 @@ impl<P: Subject> Run<'_, P> {
             self.evaluate_conditions();
         }
         self.until(healing, log);
+        if self.is_open_ended() {
+            self.extend(log);
+        }
         if self.failure.is_none() && !self.is_cut_short {
             self.warn_of_missed_early_end();
         }
-        let healing = self.early_end.unwrap_or(healing);
+        let healing = self.early_end.unwrap_or(Time::ZERO + self.duration);
         if !heal.is_zero() && self.failure.is_none() && !self.is_cut_short {
             self.healed_at = Some(healing);
             let nodes = self.trial.map_or(&plan.leave_down, |trial| &trial.leave_down);

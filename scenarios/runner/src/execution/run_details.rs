@@ -1,6 +1,6 @@
 //! The facts about a run that only a hunt needs.
 
-use seedbed_contract::{NodeId, Subject, Time, View};
+use seedbed_contract::{Duration, NodeId, Subject, Time, View};
 
 use super::run::Run;
 use crate::common::run_context::RunOutput;
@@ -18,6 +18,8 @@ pub(crate) struct RunDetails {
     pub(crate) has_used_disk: bool,
     /// The time at which `run.end_when` cut short the phase before healing.
     pub(crate) early_end: Option<Time>,
+    /// The time before healing, with its extension.
+    pub(crate) duration: Duration,
     pub(crate) left_down: Vec<u32>,
 }
 
@@ -35,6 +37,7 @@ impl RunDetails {
             has_changed_message: run.world.network().applied_rules().contains(&true),
             has_used_disk: usage.has_used_disk(),
             early_end: run.early_end,
+            duration: run.duration,
             left_down: match run.trial.is_some_and(|trial| trial.leave_down.is_some()) {
                 true => (0..run.world.nodes()).filter(|node| run.world.is_left_down(NodeId(*node))).collect(),
                 false => Vec::new(),

@@ -27,6 +27,8 @@ pub struct Trial {
     pub(crate) faults: Vec<Generator>,
     pub(crate) uses_fault_generators: bool,
     pub(crate) duration: Duration,
+    /// Whether an open-ended scenario may last longer.
+    pub(crate) may_extend: bool,
     pub(crate) heal: Duration,
     pub(crate) leave_down: Option<Selector>,
     pub(crate) encoding: Encoding,

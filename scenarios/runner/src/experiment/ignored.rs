@@ -264,6 +264,7 @@ impl Keys<'_> {
 
     fn events(&mut self) {
         let Scenario { run, fault, script, workload, .. } = self.scenario;
+        let duration = self.scenario.duration_max();
         for (index, fault) in fault.iter().enumerate() {
             self.key(&format!("fault.{index}.count"), fault.at.is_some(), "it works only with `every`");
             let is_nothing = match &fault.what {
@@ -274,13 +275,13 @@ impl Keys<'_> {
             self.key(&format!("fault.{index}"), is_nothing, "its `loss` or `by` is zero");
             // If none of the times is due, the runs tell that of the whole fault.
             let times = fault.at.as_ref().map_or(&[][..], |at| at.as_slice());
-            let is_due = times.iter().any(|time| *time < run.duration);
+            let is_due = times.iter().any(|time| *time < duration);
             for (nth, time) in times.iter().enumerate() {
-                let why = format!("{time} is not within `run.duration` = {}", run.duration);
-                self.key(&format!("fault.{index}.at.{nth}"), is_due && *time >= run.duration, &why);
+                let why = format!("{time} is not within `run.duration` = {duration}");
+                self.key(&format!("fault.{index}.at.{nth}"), is_due && *time >= duration, &why);
             }
         }
-        let end = run.duration + run.heal;
+        let end = duration + run.heal;
         for (index, draw) in script.draw.iter().enumerate() {
             self.key(&format!("draw.{index}"), draw.at >= end, &format!("the run ends at {end}"));
         }
@@ -344,8 +345,7 @@ impl Keys<'_> {
         let start =
             fault.first.map_or(fault.start.unwrap_or_default(), |first| first.saturating_sub(gap.mean()));
         let last = start + gap.mean() * (newcomers + 1);
-        let end =
-            fault.until.map_or(self.scenario.run.duration, |until| until.min(self.scenario.run.duration));
+        let end = fault.until.map_or(self.scenario.duration(), |until| until.min(self.scenario.duration()));
         let name = format!("`every` of the fault `{}` from about {last} on", fault.label());
         let why = format!(
             "its {newcomers} newcomers have joined by then. Add more of them, or say `count = {newcomers}`"
@@ -354,7 +354,7 @@ impl Keys<'_> {
     }
 
     fn checks(&mut self, point: &Point) {
-        let end = self.scenario.run.duration + self.scenario.run.heal;
+        let end = self.scenario.duration_max() + self.scenario.run.heal;
         for (index, check) in self.scenario.check.iter().enumerate() {
             self.key(&format!("check.{index}.from"), check.always.is_none(), "it works only with `always`");
             let Some(written) = self.document.find(&format!("check.{index}")) else { continue };

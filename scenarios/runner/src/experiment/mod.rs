@@ -1,9 +1,9 @@
 //! From a file to an experiment: its points, each checked and ready, and its seeds.
 
+mod advice;
 pub(crate) mod charts;
 mod comparisons;
 pub mod copy;
-pub(crate) mod default_notes;
 pub(crate) mod fingerprint;
 pub(crate) mod ignored;
 pub(crate) mod invariants;
@@ -16,6 +16,7 @@ mod policies;
 pub(crate) mod readings;
 pub(crate) mod references;
 pub mod result_folders;
+mod retransmission;
 pub mod server_figures;
 pub(crate) mod sets;
 pub mod source;
@@ -133,7 +134,8 @@ pub struct Experiment {
     pub(crate) unused_keys: Vec<String>,
     /// The keys of the sweep that these warnings are about.
     pub(crate) ignored_swept_keys: OrderedSet<String>,
-    default_notes: Vec<&'static str>,
+    /// What the terminal says of the time that servers compute.
+    pub note_on_computing: Option<&'static str>,
     /// The limits of the model that bear on its figures.
     pub(crate) model_notes: Vec<&'static str>,
     /// The checks that cannot apply at any point that has them.
@@ -166,6 +168,8 @@ pub struct Point {
     pub(crate) caveats: &'static [&'static str],
     /// Whether the protocol has the condition `all-done`.
     pub(crate) can_end_when_done: bool,
+    /// Whether its links retransmit under loss, although the scenario does not say so.
+    pub(crate) retransmits_by_default: bool,
     pub(crate) fingerprint: Fingerprint,
     /// The names of the user's classes and policies that run here.
     pub(crate) users_code: Vec<String>,
@@ -245,6 +249,7 @@ impl Experiment {
             }
             _ => Ok(()),
         };
+        let mut notes_of_advice = OrderedSet::new();
         for node in written.iter().flat_map(|axis| axis.values_of("protocol")) {
             // Charts may name the metrics of a guest that `--set` leaves out. If it does run, its point tells what is wrong.
             let _ = node.text().map(|name| load_guest(&name.to_owned().into()));
@@ -252,10 +257,12 @@ impl Experiment {
         note_columns(&mut measured, &document, &written, registry);
         let mut policies = NamedPolicies::new(registry, &source.files.folder, &files);
         policies.note_written(&document, &written);
+        let mut needs_retransmissions = retransmission::is_needed(&document, &written, registry);
         let mut document = registry.accept_aliases(document, &request.sets)?;
         let assigned = Assigned::new(&mut document, &request.sets, request.is_quick, registry)?;
         // `--set` and `--quick` may have written another sweep, and then chosen one of its points.
         policies.note_written(&document, &part::<Vec<Axis>>(&document, "sweep")?.unwrap_or_default());
+        needs_retransmissions |= retransmission::is_needed(&document, &assigned.axes, registry);
         let spelling = Spelling::new(&assigned.axes, &written, &document, registry);
         let mut ignored = Ignored::new(&assigned, request.sets.len(), request.is_quick);
         note_labels(&mut labels, &assigned.axes);
@@ -284,6 +291,10 @@ impl Experiment {
                 Ok(())
             })?;
             let mut scenario = document.read::<Scenario>()?;
+            let retransmits_by_default = needs_retransmissions && scenario.network.retransmit.is_none();
+            if retransmits_by_default {
+                retransmission::apply(&mut scenario, &mut document)?;
+            }
             unchecked.get_or_insert_with(|| scenario.unchecked.clone());
             load_guest(&scenario.protocol).map_err(|problem| document.report(problem.into()))?;
             if let Some(mix) = Mix::of(&scenario)
@@ -313,6 +324,7 @@ impl Experiment {
                 // The clients are as far from the nodes as the command is.
                 scenario.workload.groups.iter_mut().for_each(|workload| workload.access = None);
             }
+            notes_of_advice.extend(advice::notes(&scenario, point, &document, registry));
             policies
                 .resolve(&mut scenario, &mut ignored)
                 .map_err(|problem| document.report(problem.into()))?;
@@ -326,7 +338,7 @@ impl Experiment {
             }
             ignored.look_at_assignments(&assigned, point, &document);
             ignored.look(&made, &document, registry, request.engine);
-            Ok::<Point, Report>(made)
+            Ok::<Point, Report>(Point { retransmits_by_default, ..made })
         };
         for point in &expanded {
             let made = at(point).map_err(|report| {
@@ -397,8 +409,13 @@ impl Experiment {
             measured: String::new().into(),
         });
         Ok(Self {
-            default_notes: default_notes::of(&points, registry),
-            model_notes: of_model.notes.into_iter().chain(cluster.map(|_| machines::NOTE)).collect(),
+            note_on_computing: server_figures::note_on_computing(&points),
+            model_notes: of_model
+                .notes
+                .into_iter()
+                .chain(notes_of_advice)
+                .chain(cluster.map(|_| machines::NOTE))
+                .collect(),
             machines,
             path,
             text,
@@ -731,6 +748,7 @@ fn make(
         checks,
         caveats: entry.caveats(),
         can_end_when_done: declared.conditions.iter().any(|condition| condition.name == "all-done"),
+        retransmits_by_default: false,
         fingerprint,
         scenario,
     })

@@ -5,11 +5,12 @@ use seedbed_contract::ordered::OrderedSet;
 
 use super::Point;
 use crate::registry::Registry;
-use crate::scenario::{Fault, What};
+use crate::scenario::{DiskLoss, Fault, What};
 
 const FREE_CLIENTS: &str = "Bytes between a client and its node take no bandwidth, so latencies include only the transfers between nodes.";
 const NOT_CHURN: &str = "With `each` and `every`, a crash also strikes a node that is down, and prolongs its outage. For times up and down \
     that alternate, use `churn`.";
+const KEPT_DISKS: &str = "A crashed node keeps its disk, so its data do not count as lost. To lose them, write `disk = \"everything\"`.";
 
 pub(super) fn of(points: &[Point], registry: &Registry) -> ModelRemarks {
     let mut all = ModelRemarks::default();
@@ -30,6 +31,12 @@ pub(super) fn of(points: &[Point], registry: &Registry) -> ModelRemarks {
         };
         if scenario.fault.iter().any(is_like_churn) {
             notes.push(NOT_CHURN);
+        }
+        let is_for_good = |it: &Fault| {
+            it.lasts.is_none() && matches!(it.what, What::Crash { disk, .. } if disk != DiskLoss::Everything)
+        };
+        if is_store && scenario.run.heal.is_zero() && scenario.fault.iter().any(is_for_good) {
+            notes.push(KEPT_DISKS);
         }
         warnings.iter().for_each(|warning| all.warn(warning));
         notes.retain(|note| !all.notes.contains(note));

@@ -22,7 +22,13 @@ pub(super) fn is_finding_without_release(text: &str) -> bool {
 pub(super) fn set_earlier_defaults(root: &mut Node) {
     let Value::Table(root) = &mut root.value else { return };
     set_default(root, "disk", "sync", Value::Text("0s".into()));
+    set_default(root, "run", "duration", Value::Text("1min".into()));
+    set_default(root, "network", "retransmit", Value::Bool(false));
+    root.nodes_mut().for_each(keep_round_trips_whole);
     match root.find("protocol").and_then(Node::text) {
+        Some("tasks" | "scheduler") if !names_trust_policy(root) => {
+            set_default(root, "params", "validation", Value::Text("credibility".into()));
+        }
         Some(servers::PROTOCOL) => set_default(root, "params", "lose_unsynced_names", Value::Bool(false)),
         Some("cache" | "edges") => {
             for workload in tables_of(root, "workload") {
@@ -33,8 +39,34 @@ pub(super) fn set_earlier_defaults(root: &mut Node) {
     }
 }
 
+/// Earlier releases have taken measured round trips for latencies, unless `rtt` was set.
+fn keep_round_trips_whole(node: &mut Node) {
+    match &mut node.value {
+        Value::List(items) => items.iter_mut().for_each(keep_round_trips_whole),
+        Value::Table(table) => {
+            for key in ["latency", "overhead", "access"] {
+                let distribution =
+                    table.find(key).and_then(Node::table).and_then(|table| table.find("distribution"));
+                if distribution.and_then(Node::text) == Some("empirical") {
+                    set_default(table, key, "rtt", Value::Bool(false));
+                }
+            }
+            table.nodes_mut().for_each(keep_round_trips_whole);
+        }
+        _ => {}
+    }
+}
+
+fn names_trust_policy(root: &Table) -> bool {
+    let table = |name| root.find(name).and_then(Node::table);
+    let own_params =
+        ["tasks", "scheduler"].into_iter().filter_map(|name| table("params")?.find(name)?.table());
+    table("policy").is_some_and(|policy| policy.find("trust").is_some())
+        || own_params.into_iter().any(|params| params.find("validation").is_some())
+}
+
 /// Sets a key of the table `name` within `outer`, unless it is set.
-fn set_default(outer: &mut Table, name: &str, key: &str, value: Value) {
+pub(super) fn set_default(outer: &mut Table, name: &str, key: &str, value: Value) {
     if outer.find(name).is_none() {
         outer.insert(name, Span::default(), Node::unwritten(Value::Table(Table::default())));
     }
@@ -183,19 +215,23 @@ mod tests {
             set_earlier_defaults(&mut root);
             root.value.to_string()
         };
+        let of_all = "disk.sync = '0s'\nrun.duration = '1min'\nnetwork.retransmit = false";
+        let written = "protocol = 'raft'\ndisk.sync = '5ms'\nrun.duration = '5s'\nnetwork.retransmit = true";
         for (stored, meant) in [
-            ("protocol = 'raft'", "protocol = 'raft'\ndisk.sync = '0s'"),
-            ("protocol = 'raft'\ndisk.sync = '5ms'", "protocol = 'raft'\ndisk.sync = '5ms'"),
+            ("protocol = 'raft'", "protocol = 'raft'\nOF_ALL"),
+            (written, written),
+            ("protocol = 'servers'", "protocol = 'servers'\nOF_ALL\nparams.lose_unsynced_names = false"),
+            ("protocol = 'tasks'", "protocol = 'tasks'\nOF_ALL\nparams.validation = 'credibility'"),
             (
-                "protocol = 'servers'",
-                "protocol = 'servers'\ndisk.sync = '0s'\nparams.lose_unsynced_names = false",
+                "protocol = 'tasks'\npolicy.trust = 'none'",
+                "protocol = 'tasks'\npolicy.trust = 'none'\nOF_ALL",
             ),
             (
                 "protocol = 'cache'\nworkload = [{ command.per_seed = true }, {}]",
-                "protocol = 'cache'\nworkload = [{ command.per_seed = true }, { command.per_seed = false }]\ndisk.sync = '0s'",
+                "protocol = 'cache'\nworkload = [{ command.per_seed = true }, { command.per_seed = false }]\nOF_ALL",
             ),
         ] {
-            assert_eq!(completed(stored), renamed(meant, false));
+            assert_eq!(completed(stored), renamed(&meant.replace("OF_ALL", of_all), false));
         }
     }
 

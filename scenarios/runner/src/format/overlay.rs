@@ -213,7 +213,10 @@ fn place(node: &mut Node, parts: &[(&str, Span)], value: Node) -> Result<(), Pro
         Value::Table(table) => match table.find_mut(name) {
             Some(inner) => place(inner, rest, value),
             None => {
-                let mut inner = Node { span: *span, value: Value::Table(Table::default()) };
+                // The index 0 begins a list of tables.
+                let is_list = matches!(rest, [("0", _)]) && value.table().is_some();
+                let empty = if is_list { Value::List(Vec::new()) } else { Value::Table(Table::default()) };
+                let mut inner = Node { span: *span, value: empty };
                 place(&mut inner, rest, value)?;
                 table.insert(name, *span, inner);
                 Ok(())

@@ -47,6 +47,7 @@ pub struct Target<'a> {
     /// The checks that the file expects to be violated at this point.
     pub planted: Vec<String>,
     pub(super) scope: Scope,
+    retransmits_by_default: bool,
 }
 
 /// The files that a scenario names.
@@ -90,6 +91,8 @@ pub(crate) enum Variation {
     /// The digest covers the contents of messages.
     Audit,
     WithoutFaultsOfFile,
+    /// It lasts until its finite workloads are done.
+    Extended,
 }
 
 impl fmt::Debug for Case {
@@ -113,6 +116,8 @@ pub(crate) struct Ran<L> {
     pub(super) digest: Option<u64>,
     /// When `run.end_when` has ended the time before healing.
     pub(super) early_end: Option<Duration>,
+    /// The time before healing, which an [extended](Variation::Extended) run may have raised.
+    pub(super) duration: Duration,
     /// The nodes that stay down after the healing.
     pub(super) left_down: Vec<u32>,
 }
@@ -154,7 +159,7 @@ impl<'a> Target<'a> {
             invented: Vec::new(),
             workers: experiment.workers_of(point).cloned(),
             ignores_unnamed: false,
-            duration: scenario.run.duration,
+            duration: scenario.duration(),
             heal: scenario.run.heal,
             scenario,
             ready,
@@ -188,6 +193,7 @@ impl<'a> Target<'a> {
             case,
             planted,
             scope,
+            retransmits_by_default: point.retransmits_by_default,
         };
         let case = target.changed(&target.case, |it| {
             it.params = Some(registry.params(&it.protocol, it.params.as_ref()));
@@ -195,6 +201,10 @@ impl<'a> Target<'a> {
             it.unchecked = it.unchecked.drain(..).map(|entry| Unchecked::everywhere(entry.check)).collect();
             it.unchecked.cold_sort_by_key(|entry| entry.check.value.clone());
             it.run.leave_down = None;
+            if point.retransmits_by_default {
+                // A finding must say so, or its own `lossy` faults would turn the retransmissions on.
+                it.network.retransmit.get_or_insert(false);
+            }
             if it.hunt.faults.contains(&FaultKind::Claimed) {
                 let tolerated = point.ready.bears();
                 it.hunt.faults.extend(if target.case.is_crash_stop() {
@@ -260,7 +270,21 @@ impl<'a> Target<'a> {
     /// The run of the file with this seed.
     #[must_use]
     pub fn seed(&self, seed: u64) -> Case {
+        let case = self.beginning(seed);
+        Case { duration: case.extended_duration(), ..case }
+    }
+
+    /// The same without the time that an open-ended run adds.
+    pub(crate) fn beginning(&self, seed: u64) -> Case {
         self.case.seeded(seed)
+    }
+
+    /// What a search varies. It lasts as long as the file's first run, and its links drop messages unless the file says otherwise.
+    pub(super) fn searched(&self) -> Case {
+        let drop_messages = |it: &mut Scenario| it.network.retransmit = Some(false);
+        let retransmits = self.retransmits_by_default && self.case.scenario.network.retransmits();
+        let case = retransmits.then(|| self.changed(&self.case, drop_messages)).flatten();
+        Case { duration: self.seed(0).duration, ..case.unwrap_or_else(|| self.case.clone()) }
     }
 
     /// The fault kinds that a hunt adds.
@@ -302,6 +326,7 @@ impl<'a> Target<'a> {
             case: case.ok_or("the scenario is not valid with the generic faults")?,
             planted: self.planted.clone(),
             scope: self.scope.clone(),
+            retransmits_by_default: self.retransmits_by_default,
         })
     }
 
@@ -407,6 +432,14 @@ impl Case {
         self.with([&[Line::draw(Duration::ZERO, seed, self.has_seeded_nodes())], &self.lines[..]].concat())
     }
 
+    /// Its duration if it goes on until its finite workloads are done, or until its first violation.
+    fn extended_duration(&self) -> Duration {
+        match self.scenario.is_open_ended() {
+            true => self.vary(Variation::Extended, None).duration.max(self.duration),
+            false => self.duration,
+        }
+    }
+
     pub(crate) fn run(&self) -> Ran<impl Sized + use<>> {
         self.vary(Variation::None, None)
     }
@@ -416,6 +449,7 @@ impl Case {
         self.judge_in_worker(variation, coverage_seed).unwrap_or_else(|| {
             let trial = Trial {
                 is_audit: variation == Variation::Audit,
+                may_extend: variation == Variation::Extended,
                 uses_fault_generators: variation != Variation::WithoutFaultsOfFile,
                 ..self.trial(Encoding::AsConfigured)
             };
@@ -451,6 +485,7 @@ impl Case {
             script,
             faults,
             duration: self.duration,
+            may_extend: false,
             heal: self.heal,
             leave_down: line::left_down(&self.lines),
             encoding,
@@ -559,6 +594,7 @@ impl Case {
             reach,
             listener,
             early_end,
+            duration: examined.details.duration,
             left_down: examined.details.left_down,
             faults: outcome.faults,
             is_undecided,

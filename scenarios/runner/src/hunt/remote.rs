@@ -194,6 +194,7 @@ fn lost(cause: WorkerError) -> Ran<Coverage> {
     let failure = Failure { is_late: true, ..Failure::of_run(owed, None, message) };
     Ran {
         early_end: None,
+        duration: Duration::ZERO,
         left_down: Vec::new(),
         failures: vec![failure],
         listener: None,

@@ -186,18 +186,17 @@ impl Search {
     pub fn new(target: &Target<'_>, seed: u64) -> Self {
         let keys = Keys::from_seed(seed);
         let dice = &mut Dice::new(&keys, NodeId(1), Life(0), 0);
+        let file = target.searched();
         let variant = |nth: u32| {
-            let one_in = target.case.strategy.one_varied_in;
-            let varied = if nth.is_multiple_of(one_in) { target.varied(&target.case, dice) } else { None };
-            let case = varied.unwrap_or_else(|| target.case.clone());
+            let one_in = file.strategy.one_varied_in;
+            let varied = if nth.is_multiple_of(one_in) { target.varied(&file, dice) } else { None };
+            let case = varied.unwrap_or_else(|| file.clone());
             let dice = &mut Dice::new(&keys, NodeId(7), Life(0), nth.into());
             let upgraded = if nth % ONE_UPGRADE_IN == 1 { target.with_upgrade(&case, dice) } else { None };
             upgraded.unwrap_or(case)
         };
-        Self {
-            file: Some(target.case.clone()),
-            ..Self::among(target, (0..VARIANTS).map(variant).collect(), seed)
-        }
+        let search = Self::among(target, (0..VARIANTS).map(variant).collect(), seed);
+        Self { file: Some(file), ..search }
     }
 
     pub(super) fn among(target: &Target<'_>, variants: Vec<Case>, seed: u64) -> Self {

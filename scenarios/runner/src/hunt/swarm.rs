@@ -317,7 +317,7 @@ pub(super) fn fault(
         FaultKind::Lossy => {
             let partial = Probability::of(spread(dice, LOSS_PERCENT_MAX) as f64 / 100.0);
             // Retransmissions would turn a partial loss into delays, and a hunt must lose messages.
-            let loss = if case.scenario.network.retransmit { Probability::ALWAYS } else { partial };
+            let loss = if case.scenario.network.retransmits() { Probability::ALWAYS } else { partial };
             What::Lossy { from: target, to, both, loss }
         }
         FaultKind::Slow => What::Slow { from: target, to, both, by },

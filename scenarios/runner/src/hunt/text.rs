@@ -24,7 +24,7 @@ impl Target<'_> {
         let HuntSpec { crash_stop, crash_at_most, .. } = scenario.hunt;
         scenario.hunt = HuntSpec { crash_stop, crash_at_most, ..HuntSpec::default() };
         scenario.explore = Default::default();
-        (scenario.run.duration, scenario.run.heal, scenario.run.seeds) = (case.duration, case.heal, 1);
+        (scenario.run.duration, scenario.run.heal, scenario.run.seeds) = (Some(case.duration), case.heal, 1);
         scenario.run.leave_down =
             line::left_down(&case.lines).filter(|_| !case.heal.is_zero()).map(Into::into);
         // A run of a hunt does not end at the violation of an unnamed check if it may still violate a named one.

@@ -95,6 +95,9 @@ impl<P: Protocol> View<P> for WithoutLiars<'_, P> {
     fn node_cpu(&self, node: NodeId) -> Option<NodeCpu> {
         self.0.node_cpu(node)
     }
+    fn is_disk_erased(&self, node: NodeId) -> bool {
+        self.0.is_disk_erased(node)
+    }
     fn lost_data(&self, node: NodeId) -> bool {
         self.0.lost_data(node)
     }

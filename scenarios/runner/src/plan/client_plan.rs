@@ -22,6 +22,8 @@ pub struct ClientPlan {
     pub start: Duration,
     pub stop: Duration,
     pub count: u64,
+    /// Whether its clients come to an end by themselves.
+    pub(crate) is_finite: bool,
     pub persistence: Persistence,
 }
 

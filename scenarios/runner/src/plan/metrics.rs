@@ -120,6 +120,7 @@ const LATER_METRICS: &[&str] = &[
     "migration_read_bytes",
     "missed_own_writes",
     "new_bytes",
+    "older_reads",
     "outcome",
     "repair_read_bytes",
     "repaired_bytes",

@@ -21,7 +21,7 @@ mod workload_spec;
 
 use std::sync::Arc;
 
-use seedbed_contract::{Duration, Keys, NodeId, Purpose};
+use seedbed_contract::{Duration, Keys, NodeId, Purpose, Time};
 use seedbed_sim::Setup;
 use seedbed_sim::fault::{Generator, Scene, Selector};
 use serde::{Deserialize, Serialize};
@@ -56,6 +56,8 @@ pub struct Plan {
     pub generators: Vec<Generator>,
     /// The time with faults.
     pub duration: Duration,
+    /// Whether that time is [extended](crate::execution::extension) until the finite workloads are done.
+    pub is_open_ended: bool,
     /// The time without faults that follows.
     pub heal: Duration,
     /// The nodes that stay down then.
@@ -112,6 +114,12 @@ impl Plan {
         let mut disk = self.setup.disk.clone();
         disk.sync = disk.sync.filter(|_| self.parts.describes_sync);
         disk
+    }
+
+    /// The time by which the faults are sure to be healed.
+    #[must_use]
+    pub fn latest_healing(&self) -> Time {
+        if self.is_open_ended { Time::MAX } else { Time::ZERO + self.duration }
     }
 
     /// What the faults of a run with these keys and this length are drawn from: the `generators`, and then the workload's.

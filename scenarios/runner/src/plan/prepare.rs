@@ -26,7 +26,7 @@ use super::parts::Parts;
 use super::{Measurements, Plan, byzantine};
 use crate::scenario::{
     Arrivals, ChartSpec, ClassSpec, ConductSpec, Exception, Fault, OverlayPlan, Rule, Scenario, Threshold,
-    Ties, What, distribution, members,
+    Ties, What, distribution, latency, members,
 };
 
 /// Collects problems while values are built.
@@ -58,6 +58,11 @@ pub(crate) fn prepare(
     scenario.script.check(scenario.cluster.nodes, &mut builder.problems);
     if let Some(nodes) = &scenario.run.leave_down {
         builder.target(nodes, declared, layout);
+    }
+    if scenario.run.warmup >= scenario.duration_max() {
+        let message =
+            format!("`run.warmup` must be shorter than the run, which lasts {}", scenario.duration());
+        builder.problems.push(Problem::new(scenario.protocol.span, message).help("set `run.duration`"));
     }
     if scenario.network.hints.is_some() && scenario.cluster.nodes > HINTED_NODES_MAX {
         let message = format!(
@@ -92,7 +97,8 @@ pub(crate) fn prepare(
         newcomers: newcomers(&generators),
         counts_turnover: scenario.has_turnover(),
         generators,
-        duration: scenario.run.duration,
+        duration: scenario.duration(),
+        is_open_ended: scenario.is_open_ended(),
         heal: scenario.run.heal,
         leave_down: scenario.run.leave_down.as_ref().map(|nodes| nodes.value.clone()),
         warmup: scenario.run.warmup,
@@ -126,6 +132,10 @@ fn newcomers(generators: &[Generator]) -> Vec<NodeId> {
 impl Builder<'_> {
     fn distribution(&mut self, spec: Option<&Spanned<DistributionSpec>>) -> Option<Distribution> {
         self.sound(distribution(spec?, self.files))
+    }
+
+    fn latency(&mut self, spec: Option<&Spanned<DistributionSpec>>) -> Option<Distribution> {
+        self.sound(latency(spec?, self.files))
     }
 
     fn sound<T>(&mut self, built: Result<T, Problem>) -> Option<T> {
@@ -212,10 +222,10 @@ impl Builder<'_> {
                 }
             }
         }
-        if let Some(overhead) = self.distribution(spec.overhead.as_ref()) {
+        if let Some(overhead) = self.latency(spec.overhead.as_ref()) {
             network = network.with_overhead(overhead);
         }
-        if spec.retransmit {
+        if spec.retransmits() {
             network.begin_to_retransmit();
         }
         let access = spec.access().unwrap_or(Access { uplink: None, downlink: None, sharing: spec.sharing });
@@ -521,12 +531,13 @@ impl Builder<'_> {
                 Selector::Random(1) if scenario.has_population() => Selector::Any,
                 to => to.clone(),
             },
-            access: self.distribution(workload.access.as_ref()),
+            access: self.latency(workload.access.as_ref()),
             loss: workload.loss.parts(),
             timeout: workload.timeout,
             start: workload.start,
             stop: workload.stop.unwrap_or(Duration::MAX),
             count: workload.count,
+            is_finite: workload.is_finite(),
             persistence: Persistence {
                 attempts: workload.attempts,
                 patience: workload.patience,
@@ -593,11 +604,11 @@ fn arrival_times(file: &str, text: &str, columns: &Columns) -> Result<(Vec<Durat
     if !is_job_log(text) {
         return table::arrivals_with_reading(text, columns).map_err(|error| format!("{file}, {error}"));
     }
-    let jobs = import::swf(text).map_err(|error| format!("{file}: {error}"))?;
+    let (jobs, reading) = import::swf_with_reading(text).map_err(|error| format!("{file}: {error}"))?;
     if jobs.is_empty() || jobs.len() > ARRIVALS_MAX || !jobs.is_sorted_by_key(|job| job.submit) {
         return Err(format!("{file}: expected 1 to {ARRIVALS_MAX} jobs in the order in which they came"));
     }
-    Ok((jobs.iter().map(|job| job.submit).collect(), import::swf_reading(&jobs)))
+    Ok((jobs.iter().map(|job| job.submit).collect(), reading))
 }
 
 /// Whether a text is in the Standard Workload Format: it begins with a comment after `;`, or with 18 numbers.

@@ -50,6 +50,11 @@ pub trait Entry: Any + Send + Sync {
     fn request_kinds(&self) -> &'static [RequestKind] {
         &[]
     }
+    /// Whether its links retransmit by default.
+    #[doc(hidden)]
+    fn needs_retransmissions(&self) -> bool {
+        false
+    }
     /// The metrics that a scenario can ask for by workload or by class.
     #[doc(hidden)]
     fn splittable(&self) -> Vec<Splittable> {

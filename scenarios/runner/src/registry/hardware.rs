@@ -42,6 +42,7 @@ pub(super) fn describe<'a>(
         disk_capacity: scenario.disk.capacity,
         disk_throughput: scenario.disk.throughput,
         has_regions: scenario.network.map.is_some(),
+        has_faults: !scenario.fault.is_empty(),
         has_past: scenario.past.is_some(),
         has_other_commands: !scenario.script.command.is_empty(),
     }

@@ -113,18 +113,20 @@ impl<P: Subject> Registration<P> {
         if let Some(fit) = of_protocol.fit_to_hardware {
             let members = members(&scenario.class, nodes)?;
             let hardware = hardware::describe(scenario, params, &members, &plan.setup.network);
-            let Fitting { change, parameter, value, remarks } =
+            let Fitting { change, parameters: fitted, remarks } =
                 fit(&hardware, &by_node(&config, &class_configs, classes, nodes), &loads);
             if let Some(change) = change {
                 let mut all = class_configs.iter_mut().flatten().chain([&mut config]);
                 all.try_for_each(change).map_err(|message| Problem::new(params.span, message))?;
-                is_beyond_parameters = value.is_none();
+                is_beyond_parameters = fitted.is_none();
                 // The parameters of classes stay apart, in reports, too.
-                if let Some(value) = value
+                if let Some(fitted) = fitted
                     && let Some(Value::Table(all)) = &mut parameters
                     && scenario.class.is_empty()
                 {
-                    all.insert(parameter, params.span, Node::unwritten(value));
+                    for (name, value) in fitted {
+                        all.insert(name, params.span, Node::unwritten(value));
+                    }
                 }
             }
             model_remarks = remarks;
@@ -133,7 +135,13 @@ impl<P: Subject> Registration<P> {
             clients.preloading =
                 generator.preloading(&config).map(|it| PreloadPlan::new(it, &plan.setup.disk));
         }
-        if plan.clients.iter().any(|clients| clients.preloading.is_some()) {
+        // With a `count` alone, clients send all their commands, however late they start.
+        let may_be_shortened = |workload: &crate::scenario::Workload| {
+            !scenario.is_open_ended() || workload.stop.is_some() || !workload.is_finite()
+        };
+        if plan.clients.iter().any(|clients| clients.preloading.is_some())
+            && scenario.workload.iter().any(may_be_shortened)
+        {
             model_remarks.notes.push("Clients start once the data of `stored` are stored. A `workload.start` before that shortens the load.");
         }
         let configs = by_node(&config, &class_configs, classes, nodes);
@@ -228,6 +236,9 @@ impl<P: Subject> Entry for Registration<P> {
     }
     fn request_kinds(&self) -> &'static [RequestKind] {
         P::declarations().request_kinds
+    }
+    fn needs_retransmissions(&self) -> bool {
+        P::declarations().needs_retransmissions
     }
     fn splittable(&self) -> Vec<Splittable> {
         (P::declarations().splittable)()

@@ -179,7 +179,7 @@ variants! {
             /// The newcomers. They are absent until they join.
             target: Spanned<Selector>;
         }
-        /// Nodes leave gracefully, and never come back.
+        /// Nodes leave gracefully, and never come back. Their disks are lost.
         Leave {
             /// The nodes that leave.
             target: Spanned<Selector>;

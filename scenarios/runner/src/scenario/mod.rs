@@ -133,6 +133,34 @@ settings! {
 }
 
 impl Scenario {
+    /// The time before healing. An [open-ended](Self::is_open_ended) run may last longer.
+    #[must_use]
+    pub fn duration(&self) -> Duration {
+        let least = if self.is_open_ended() { self.run.warmup } else { Duration::ZERO };
+        self.run.duration.unwrap_or(USUAL_DURATION.max(least))
+    }
+
+    /// Whether its runs last until a finite workload is done.
+    #[must_use]
+    pub fn is_open_ended(&self) -> bool {
+        self.run.duration.is_none() && self.past.is_none() && self.workload.iter().any(Workload::is_finite)
+    }
+
+    /// The latest time at which a run may heal.
+    pub(crate) fn duration_max(&self) -> Duration {
+        if self.is_open_ended() { DURATION_MAX.saturating_sub(self.run.heal) } else { self.duration() }
+    }
+
+    /// Whether some link may lose messages by chance.
+    pub(crate) fn has_loss(&self) -> bool {
+        let NetworkSpec { loss, burst, link, .. } = &self.network;
+        let is_lossy = |it: &Exception| it.burst.is_some() || it.loss.is_some_and(|loss| loss.parts() > 0);
+        loss.parts() > 0
+            || burst.is_some()
+            || link.iter().any(is_lossy)
+            || self.fault.iter().any(|fault| matches!(fault.what, What::Lossy { .. }))
+    }
+
     /// Whether any node has an uplink or a downlink.
     pub(crate) fn limits_bandwidth(&self) -> bool {
         self.network.access().is_some()
@@ -181,8 +209,8 @@ impl Scenario {
 settings! {
     /// How long a run lasts, and how often it is repeated.
     pub struct RunSpec {
-        /// The simulated time before all faults are healed.
-        pub duration: Duration = Duration::from_secs(60), in Duration::from_nanos(1)..=DURATION_MAX;
+        /// The simulated time before all faults are healed. Default: 60 s, and longer until a finite workload is done.
+        pub duration: Option<Duration> = None, in Duration::from_nanos(1)..=DURATION_MAX;
         /// The simulated time after all faults are healed, in which `eventually` checks apply.
         pub heal: Duration = Duration::ZERO, in Duration::ZERO..=DURATION_MAX;
         /// The nodes that stay down when the run heals, such as `minority`. They crash if they are up.
@@ -226,7 +254,8 @@ settings! {
 const STEP_LIMIT_MIN: Duration = Duration::from_secs(1);
 const STEP_LIMIT_MAX: Duration = Duration::from_secs(86_400);
 /// Keyed ties leave 56 bits for the time, which last for 2.28 years.
-const DURATION_MAX: Duration = Duration::from_secs(2 * 365 * 86_400);
+pub(crate) const DURATION_MAX: Duration = Duration::from_secs(2 * 365 * 86_400);
+const USUAL_DURATION: Duration = Duration::from_secs(60);
 
 choice! {
     /// Where the draws of nodes come from.
@@ -240,17 +269,19 @@ choice! {
 
 impl RunSpec {
     fn consistent(&self) -> Result<(), (&'static str, String)> {
-        if self.duration + self.heal > DURATION_MAX {
+        if self.duration.unwrap_or(USUAL_DURATION.max(self.warmup)) + self.heal > DURATION_MAX {
             let message = format!("and `duration` must not be longer than {DURATION_MAX} together");
             return Err(("heal", message));
         }
         if self.leave_down.is_some() && self.heal.is_zero() {
             return Err(("leave_down", "works only if the run heals: set `run.heal`".into()));
         }
-        if self.warmup >= self.duration {
-            return Err(("warmup", format!("must be shorter than `duration` = {}", self.duration)));
+        match self.duration {
+            Some(duration) if self.warmup >= duration => {
+                Err(("warmup", format!("must be shorter than `duration` = {duration}")))
+            }
+            _ => Ok(()),
         }
-        Ok(())
     }
 }
 
@@ -364,14 +395,21 @@ settings! {
 /// # Errors
 /// If its file cannot be read or holds no samples, at the place where the distribution was written.
 pub fn distribution(spec: &Spanned<DistributionSpec>, files: &dyn Files) -> Result<Distribution, Problem> {
-    spec.build(files).map_err(|error| {
-        let problem = Problem::new(spec.span, error.to_string());
-        match error {
-            DistributionSpecError::Unreadable { .. } => {
-                problem.expected("a text file, relative to the scenario's folder")
-            }
-            DistributionSpecError::Malformed { .. } => problem.expected("a file with one number per line"),
-            DistributionSpecError::Distribution(_) => problem,
+    spec.build(files).map_err(|error| problem_of_distribution(spec, &error))
+}
+
+/// The same for the time that a message takes in one direction.
+pub(crate) fn latency(spec: &Spanned<DistributionSpec>, files: &dyn Files) -> Result<Distribution, Problem> {
+    spec.build_one_way(files).map_err(|error| problem_of_distribution(spec, &error))
+}
+
+fn problem_of_distribution(spec: &Spanned<DistributionSpec>, error: &DistributionSpecError) -> Problem {
+    let problem = Problem::new(spec.span, error.to_string());
+    match error {
+        DistributionSpecError::Unreadable { .. } => {
+            problem.expected("a text file, relative to the scenario's folder")
         }
-    })
+        DistributionSpecError::Malformed { .. } => problem.expected("a file with one number per line"),
+        DistributionSpecError::Distribution(_) | DistributionSpecError::RoundTrips { .. } => problem,
+    }
 }

@@ -56,13 +56,14 @@ settings! {
         /// Links that differ from the others.
         pub link: Vec<Exception> = Vec::new(), in 0..=10_000;
         /// Whether a lost message is sent again, as over TCP. It then arrives a round trip plus 200 ms later, or sooner on a busy
-        /// lane, and holds back the later messages of its lane. Each further loss of it doubles that wait.
-        pub retransmit: bool = false;
+        /// lane, and holds back the later messages of its lane. Each further loss of it doubles that wait. Default: true in an
+        /// experiment with the scheduler, and else false.
+        pub retransmit: Option<bool> = None;
     }
 }
 
 settings! {
-    /// Loss in bursts: a link is good or bad, and may change at each message.
+    /// Loss in bursts: a link is good or bad, and may change at each message. It begins in its steady state.
     pub struct BurstSpec {
         /// The probability that a good link turns bad.
         pub begin: Probability;
@@ -115,6 +116,10 @@ impl NetworkSpec {
     /// The latency of a network that has neither `latency` nor `map`.
     pub(crate) const LATENCY: Duration = Duration::from_millis(1);
 
+    pub(crate) fn retransmits(&self) -> bool {
+        self.retransmit == Some(true)
+    }
+
     /// The bandwidth of each node, if it is limited.
     #[must_use]
     pub fn access(&self) -> Option<Access> {
@@ -135,7 +140,7 @@ impl NetworkSpec {
     pub fn link(&self, files: &dyn Files) -> Result<Link, Problem> {
         let built = |spec: &Spanned<DistributionSpec>| distribution(spec, files);
         let latency = match &self.latency {
-            Some(latency) => built(latency)?,
+            Some(latency) => super::latency(latency, files)?,
             None if self.map.is_some() => built(&DistributionSpec::constant(Duration::ZERO).into())?,
             None => built(&DistributionSpec::constant(Self::LATENCY).into())?,
         };
@@ -176,7 +181,7 @@ impl Exception {
     pub fn link(&self, usual: &Link, files: &dyn Files) -> Result<Link, Problem> {
         let mut link = usual.clone();
         if let Some(latency) = &self.latency {
-            link.latency = distribution(latency, files)?;
+            link.latency = super::latency(latency, files)?;
         }
         if let Some(loss) = self.loss {
             link.loss = loss.parts();

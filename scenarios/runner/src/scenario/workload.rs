@@ -38,7 +38,7 @@ settings! {
         /// The time at which the clients stop. Default: the end of the run.
         pub stop: Option<Duration> = None;
         /// The maximum number of commands in a run.
-        pub count: u64 = u64::MAX >> 1, in 1..=u64::MAX >> 1;
+        pub count: u64 = u64::MAX >> 1, in 1..=ENDLESS;
         /// The commands that the clients send. `seedbed list NAME` shows the protocol's keys.
         pub command: Option<Node> = None;
         /// With `attempts`: whether a client may repeat a write whose outcome is unknown, if the protocol allows that. If not, it sends
@@ -48,6 +48,8 @@ settings! {
     verify = Workload::consistent;
 }
 
+/// The default of `count`.
+const ENDLESS: u64 = u64::MAX >> 1;
 /// The maximum number of workloads of a scenario.
 const WORKLOADS_MAX: usize = 16;
 
@@ -84,6 +86,11 @@ impl Setting for Workloads {
 }
 
 impl Workload {
+    /// Whether its clients come to an end by themselves.
+    pub(crate) const fn is_finite(&self) -> bool {
+        self.stop.is_some() || self.count < ENDLESS || matches!(self.arrivals, Arrivals::Trace { .. })
+    }
+
     /// The selector of `to`, or the one that a protocol may narrow down to its serving nodes.
     pub(crate) fn target(&self) -> Spanned<Selector> {
         self.to.clone().unwrap_or_else(|| Selector::Random(1).into())
@@ -116,7 +123,7 @@ variants! {
     pub enum Arrivals by "kind" {
         /// Clients send commands at a fixed rate, and do not wait for replies.
         Constant {
-            /// The time between two commands.
+            /// The time between two commands, and from `start` to the first.
             every: Spanned<Duration>, in Duration::from_nanos(1)..=Duration::from_secs(86_400 * 365);
         }
         /// Clients send commands as a Poisson process, and do not wait for replies.

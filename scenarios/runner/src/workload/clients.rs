@@ -297,6 +297,15 @@ impl Clients {
         self.groups.iter().all(Group::is_done)
     }
 
+    /// Whether a workload that will come to an end has not done so yet.
+    pub(crate) fn has_finite_work_left(&self) -> bool {
+        self.groups.iter().any(|group| group.plan.is_finite && !group.is_done())
+    }
+
+    pub(crate) const fn is_preloading(&self) -> bool {
+        self.preload.is_some()
+    }
+
     /// Does what is due by now. Each group has commands of its own kind.
     pub(crate) fn act<P: Subject>(
         &mut self,

@@ -7,6 +7,7 @@
 mod descriptions;
 mod drawn;
 mod keys;
+mod open_work;
 mod physics;
 mod ran;
 mod relations;

@@ -270,7 +270,7 @@ fn what_is_wrong_is_said_with_its_place() {
         ("a,b,5\na,b,6", "line 2, column 5: a second latency from a to b: say which counts, such as `repeats = \"median\"`".into()),
         (
             "from,to,p50,p99\na,b,5,9\na,c,6,8",
-            "line 1, column 9: the latency may stand in several columns: say which, by `column = \"p50\"` (found \"p50\", \
+            "line 1, column 9: the latency may stand in several columns: say which, by the key `column` (found \"p50\", \
              \"p99\")"
                 .into(),
         ),

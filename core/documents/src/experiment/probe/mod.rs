@@ -9,6 +9,7 @@ mod preloaded;
 mod reading;
 mod reads;
 mod receipts;
+mod sessions;
 mod shown;
 mod spreading;
 mod staleness;
@@ -16,7 +17,7 @@ mod witnesses;
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{
-    CommandId, Findings, Life, NodeId, Observation, Probe, RunEvent, View, unknown_condition,
+    CommandId, Findings, Life, NodeId, Observation, Probe, RunEvent, Time, View, unknown_condition,
 };
 
 use self::acknowledged::{Acknowledged, Content};
@@ -28,7 +29,7 @@ use self::receipts::{PackedReceipt, Packer};
 use self::shown::{MONOTONE_READS, Shown, WRITES_EXCEED_READS};
 use self::spreading::{Spreading, WriteStep, collection_epoch};
 use self::witnesses::Witnesses;
-use crate::reconcile::{SessionOutcome, WRITERS_MAX};
+use crate::reconcile::WRITERS_MAX;
 use crate::replica::anti_entropy::overlay;
 use crate::replica::{Command, Config, Message, Notice, Replica, Reply};
 use crate::store::{Receipt, Store};
@@ -98,6 +99,9 @@ pub struct ReplicaProbe {
     /// For each collection, the number of deletions by content that have no answer. They may concern any document.
     deleting_matches: OrderedMap<Name, u32>,
     shown: Shown,
+    /// The end of the warm-up.
+    measured_from: Time,
+    started: OrderedSet<NodeId>,
     /// The nodes whose disks a fault has replaced.
     replaced: OrderedSet<NodeId>,
     /// The lives that wrote to those disks. Their writes may exist only in the memory of another node.
@@ -140,6 +144,8 @@ impl Probe<Replica> for ReplicaProbe {
             deleted: OrderedMap::new(),
             deleting_matches: OrderedMap::new(),
             shown: Shown::default(),
+            measured_from: Time::ZERO,
+            started: OrderedSet::new(),
             replaced: OrderedSet::new(),
             orphaned: OrderedSet::new(),
             doubts: Vec::new(),
@@ -162,6 +168,9 @@ impl Probe<Replica> for ReplicaProbe {
     fn observe(&mut self, what: Observation<'_, Replica>, view: WorldView<'_>, findings: &mut Findings) {
         if let Some(node) = self.starting.take() {
             self.settle_doubts(node, view);
+        }
+        if let Observation::Up { node, .. } = what {
+            self.started.insert(node);
         }
         match what {
             Observation::Command { node, id, command } => self.asked(node, id, command, view),
@@ -224,7 +233,11 @@ impl Probe<Replica> for ReplicaProbe {
 
     fn on_event(&mut self, event: RunEvent<'_, Replica>, view: WorldView<'_>, findings: &mut Findings) {
         match event {
+            RunEvent::Stopping { node } => {
+                view.state(node).into_iter().for_each(|replica| sessions::count_open(replica, findings));
+            }
             RunEvent::Began { measured_from } => {
+                self.measured_from = measured_from;
                 self.spreading = Some(Spreading::new(view.nodes(), measured_from));
                 self.reads = Some(Reads::new(view.nodes(), measured_from));
             }
@@ -606,6 +619,14 @@ impl ReplicaProbe {
         COUNTS.iter().for_each(|count| findings.add(count, 0.0));
         let replicas: Vec<&Replica> = nodes(view).filter_map(|node| view.state(node)).collect();
         self.has_too_many_writers = replicas.iter().any(|replica| knows_too_many_writers(replica));
+        // The runner also asks at the end of the warm-up. A session that is open then counts as a whole, once it has ended.
+        if view.now() > self.measured_from {
+            replicas.iter().for_each(|replica| sessions::count_open(replica, findings));
+        }
+        // A node that has left, or whose disk was erased, need not have started again.
+        for node in nodes(view).filter(|node| is_erased(*node, view)) {
+            self.forget_lost(node, view);
+        }
         if let Some(preloaded) = &mut self.preloaded {
             preloaded.judge(view, findings);
         }
@@ -614,7 +635,7 @@ impl ReplicaProbe {
             self.agreement.censor(view.now(), findings);
             spreading.censor(view.now(), findings);
             spreading.count_replaced(|store, receipt| self.is_held_by(store, receipt), view, findings);
-            spreading.count_destroyed(&lost, view, findings);
+            spreading.count_destroyed(&lost, self.has_unseen_disk(view), view, findings);
         }
         if let Some(reads) = &self.reads {
             reads.report(findings);
@@ -634,6 +655,11 @@ impl ReplicaProbe {
         }
     }
 
+    /// Whether a node that is down may have something on its disk.
+    fn has_unseen_disk(&self, view: WorldView<'_>) -> bool {
+        self.started.iter().any(|node| !view.is_up(*node) && !is_erased(*node, view))
+    }
+
     /// Counts and returns the writes that are gone through the fault of the replicas.
     fn look_for_losses(
         &mut self,
@@ -650,7 +676,7 @@ impl ReplicaProbe {
                 self.replaced.contains(&receipt.stamp.writer.node()) || self.may_be_deleted(receipt)
             });
         missing.extend(self.receipts.iter().map(PackedReceipt::unpack).filter(is_missing));
-        if replicas.len() < view.nodes() as usize && !missing.is_empty() {
+        if self.has_unseen_disk(view) && !missing.is_empty() {
             self.unjudged.insert(NOTHING_LOST, "only replicas that are down at the end may hold some writes");
             missing.clear();
         }
@@ -681,7 +707,7 @@ impl ReplicaProbe {
         view: WorldView<'_>,
         findings: &mut Findings,
     ) {
-        if replicas.len() < view.nodes() as usize && !self.deleted.is_empty() {
+        if self.has_unseen_disk(view) && !self.deleted.is_empty() {
             self.unjudged
                 .insert(NO_RESURRECTION, "a replica that is down at the end may have a deleted document");
             return;
@@ -748,36 +774,17 @@ fn knows_too_many_writers(replica: &Replica) -> bool {
 fn noticed(notice: &Notice, findings: &mut Findings) {
     match notice {
         Notice::Reconciled { outcome, cost, documents, bytes, .. } => {
-            findings.add("sessions", 1.0);
-            findings.add("session_bytes", cost.bytes as f64);
-            findings.add("document_bytes", *bytes as f64);
-            findings.add("documents_moved", *documents as f64);
-            findings.add("items_touched", cost.items as f64);
-            let costs = [
-                ("sync_bytes", cost.bytes),
-                ("sync_all_bytes", cost.bytes + bytes),
-                ("sync_round_trips", cost.round_trips),
-            ];
-            for (metric, value) in costs {
-                match outcome {
-                    Some(SessionOutcome::Equal) => {}
-                    Some(_) => findings.sample(metric, value as f64),
-                    // Between equal replicas, the first answer ends the session. So this one had found a difference.
-                    None if cost.round_trips > 0 => findings.unfinished(metric, value as f64),
-                    None => {}
-                }
-            }
-            if *outcome == Some(SessionOutcome::Failed) {
-                findings.add("inexact_sessions", 1.0);
-            }
-            if outcome.is_none() {
-                findings.add("given_up", 1.0);
-            }
+            sessions::count_ended(*outcome, *cost, *documents, *bytes, findings);
         }
         Notice::Collected { tombstones } => findings.add("collected", *tombstones as f64),
         Notice::Refused { .. } => findings.add("refused_from_peers", 1.0),
         Notice::Clock { .. } => {}
     }
+}
+
+/// Whether a node is down, and has an empty disk or none.
+fn is_erased(node: NodeId, view: WorldView<'_>) -> bool {
+    !view.is_up(node) && view.is_disk_erased(node)
 }
 
 fn nodes(view: WorldView<'_>) -> impl Iterator<Item = NodeId> {

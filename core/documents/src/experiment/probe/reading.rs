@@ -65,6 +65,21 @@ impl<'a> Reading<'a> {
     }
 }
 
+impl Reading<'_> {
+    /// Of a write that the answer lacks: whether the answer shows nothing later at one of its paths. No paths stand for the whole document.
+    pub(super) fn is_older_than(&self, lane: &Lane, time: u64, paths: &[Pointer]) -> bool {
+        let stamp = Stamp { time, writer: lane.writer };
+        match &self.document {
+            // In the lane of one path, to lack a write is to show an older value.
+            Some((state, _)) if lane.path.is_none() => match paths {
+                [] => state.put_at() < stamp,
+                paths => paths.iter().any(|path| state.written_last(path) < stamp),
+            },
+            _ => true,
+        }
+    }
+}
+
 impl Mark {
     /// The marks of a write of these paths.
     pub(super) fn of_write(

@@ -161,7 +161,7 @@ impl Reads {
         // The marks of one lane must ascend.
         marks.extend(overruled.into_iter().rev());
         let life = (receipt.collection.clone(), receipt.collection_epoch, receipt.id);
-        if self.staleness.on_acknowledged(&life, &marks, view.now()) {
+        if self.staleness.on_acknowledged(&life, &marks, &receipt.paths, view.now()) {
             self.prune(&life, spreading, view);
         }
         if is_single {

@@ -428,6 +428,7 @@ impl Spreading {
     pub(super) fn count_destroyed(
         &self,
         lost: &OrderedSet<Stamp>,
+        has_unseen_disk: bool,
         view: WorldView<'_>,
         findings: &mut Findings,
     ) {
@@ -446,7 +447,7 @@ impl Spreading {
             {
                 continue;
             }
-            if stores.len() < self.nodes.len() {
+            if has_unseen_disk {
                 // A replica that is down may have it, so the metric has no value.
                 return;
             }

@@ -1,11 +1,15 @@
 //! Stale reads: those that lack a write which was acknowledged before they began.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{Findings, Time};
 use smallvec::SmallVec;
 
 use super::reading::{Lane, Mark, Reading};
 use super::{DocumentLife, RECEIPTS_MAX};
+use crate::Pointer;
 
 /// A lane with fewer acknowledgements is not worth a look at all replicas.
 const PRUNED_FROM: usize = 8;
@@ -18,6 +22,10 @@ pub(super) struct Staleness {
     acknowledged: usize,
     reads: u64,
     stale: u64,
+    /// The stale reads that return an older value.
+    older: u64,
+    /// The distinct paths of writes, which most of them share.
+    shapes: BTreeSet<Arc<[Pointer]>>,
 }
 
 /// The acknowledged writes of one lane. Their stamps ascend, and so do the times of their acknowledgements.
@@ -29,22 +37,31 @@ struct Log {
     is_pruned: bool,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct Acknowledgement {
     /// The time in the stamp of the write.
     time: u64,
     at: Time,
+    paths: Arc<[Pointer]>,
 }
 
 impl Staleness {
     /// Returns whether it is time to [`prune`](Self::prune) the document. The first writes all stay, because only they give the
     /// exact age of a read from a disk that has lost them.
-    pub(super) fn on_acknowledged(&mut self, life: &DocumentLife, marks: &[Mark], now: Time) -> bool {
+    pub(super) fn on_acknowledged(
+        &mut self,
+        life: &DocumentLife,
+        marks: &[Mark],
+        paths: &[Pointer],
+        now: Time,
+    ) -> bool {
         self.acknowledged += 1;
+        let paths = self.shapes.get(paths).cloned().unwrap_or_else(|| paths.into());
+        self.shapes.insert(Arc::clone(&paths));
         let logs = self.documents.entry(life.clone()).or_default();
         let mut is_long = false;
         for Mark { lane, time } in marks {
-            let entry = Acknowledgement { time: *time, at: now };
+            let entry = Acknowledgement { time: *time, at: now, paths: Arc::clone(&paths) };
             let Some(log) = logs.iter_mut().find(|log| log.lane == *lane) else {
                 logs.reserve_exact(1);
                 logs.push(Log { lane: lane.clone(), entries: [entry].into(), is_pruned: false });
@@ -81,17 +98,20 @@ impl Staleness {
         self.reads += 1;
         let mut oldest = began;
         let mut may_be_older = false;
+        let mut has_older_value = false;
         for log in self.documents.get(life).into_iter().flatten() {
             let present = log.count_in(answer);
             if let Some(missing) = log.entries.get(present).filter(|missing| missing.at < began) {
                 oldest = oldest.min(missing.at);
                 may_be_older |= present == 0 && log.is_pruned;
+                has_older_value = has_older_value || log.has_later_value(present, began, answer);
             }
         }
         if oldest == began {
             return;
         }
         self.stale += 1;
+        self.older += u64::from(has_older_value);
         let age = began.since(oldest).as_millis_f64();
         if may_be_older {
             findings.unfinished("stale_age_ms", age);
@@ -102,10 +122,22 @@ impl Staleness {
 
     pub(super) fn report(&self, findings: &mut Findings) {
         findings.ratio("stale_reads", self.stale as f64, self.reads as f64);
+        findings.ratio("older_reads", self.older as f64, self.reads as f64);
     }
 }
 
 impl Log {
+    /// Whether an entry from `first_missing` on has written a later value than the answer shows, and before the read began.
+    fn has_later_value(&self, first_missing: usize, began: Time, answer: &Reading<'_>) -> bool {
+        let mut seen: SmallVec<&Arc<[Pointer]>, 8> = SmallVec::new();
+        // Of the writes of the same paths, the latest decides.
+        self.entries[first_missing..].iter().rev().filter(|entry| entry.at < began).any(|entry| {
+            let is_new = !seen.iter().any(|paths| Arc::ptr_eq(paths, &entry.paths));
+            seen.extend(is_new.then_some(&entry.paths));
+            is_new && answer.is_older_than(&self.lane, entry.time, &entry.paths)
+        })
+    }
+
     /// The number of entries that an answer has. They are the first ones.
     fn count_in(&self, answer: &Reading<'_>) -> usize {
         self.entries.partition_point(|entry| answer.has(&self.lane, entry.time))

@@ -155,6 +155,12 @@ impl RawWriter<Replica> for ReplicaTables {
             Observation::Healed => now.event(None, "healed", rows),
             Observation::End => {
                 self.abandon_commands(|_| true, rows);
+                for node in (0..view.nodes()).map(NodeId) {
+                    write_open_sessions(now, node, view, rows);
+                    if !view.is_up(node) && view.is_disk_erased(node) {
+                        now.event(Some(node), "disk-replaced", rows);
+                    }
+                }
                 for ((node, _), writes) in &self.lacking {
                     writes.iter().for_each(|write| write_arrival(None, *node, write.stamp, rows));
                 }
@@ -166,6 +172,7 @@ impl RawWriter<Replica> for ReplicaTables {
     fn on_event(&mut self, event: RunEvent<'_, Replica>, view: &dyn View<Replica>, rows: &mut dyn Rows) {
         let now = self.next_moment(view);
         match event {
+            RunEvent::Stopping { node } => write_open_sessions(now, node, view, rows),
             RunEvent::Stepped { node } => {
                 let Some(replica) = view.state(node) else { return };
                 if let Some(kind) = self.starting.remove(&node) {
@@ -504,6 +511,17 @@ fn write_notice(now: Moment, node: NodeId, notice: &Notice, rows: &mut dyn Rows)
             now.row(&EVENTS, node, &["refused-from-peer".into(), Cell::Empty, Cell::Text(why)], rows)
         }
         Notice::Clock { .. } => {}
+    }
+}
+
+fn write_open_sessions(now: Moment, node: NodeId, view: &dyn View<Replica>, rows: &mut dyn Rows) {
+    for open in view.state(node).into_iter().flat_map(Replica::open_sessions) {
+        let mut cells =
+            vec![open.peer.into(), if open.has_compared { "transferring" } else { "open" }.into()];
+        let costs =
+            [open.cost.bytes, open.cost.round_trips, open.cost.items, open.documents, open.document_bytes];
+        cells.extend(costs.map(Cell::Integer));
+        now.row(&SESSIONS, node, &cells, rows);
     }
 }
 

@@ -6,6 +6,7 @@ pub(super) mod exchange;
 pub(super) mod failures;
 mod former_writers;
 pub(super) mod handover;
+pub(crate) mod open_sessions;
 pub(crate) mod overlay;
 pub(super) mod partners;
 pub(super) mod pushing;

@@ -83,6 +83,10 @@ impl RawWriter<Files> for FilesWriter {
                 self.disks.look_at_copies(view, rows);
             }
             Observation::End => {
+                // A node may have left while it was down.
+                for node in nodes(view).filter(|node| view.lost_data(*node)) {
+                    self.disks.look_at_disk(node, self.listing.catalogue(), view, rows);
+                }
                 self.disks.look_at_copies(view, rows);
                 self.disks.finish(rows);
                 self.listing.finish(view.now(), rows);

@@ -67,6 +67,11 @@ const PARTS_OF_DAYS: [&str; 8] = ["time", "offset", "hour", "minute", "second", 
 const PROPERTIES: [&str; 10] =
     ["code", "status", "size", "bytes", "length", "id", "seq", "count", "loss", "timestamp"];
 
+/// Whether a title such as `response_code` names something else than the duration of its first word.
+pub(super) fn is_property(title: &str) -> bool {
+    matches!(words(title)[..], [_, last] if has_any(&[last], &PROPERTIES))
+}
+
 impl Facts {
     /// Whether the values are dates, or as large as times since 1970.
     const fn is_calendar(&self) -> bool {
@@ -102,9 +107,7 @@ impl Table<'_> {
         let settled = if wanted.is_moment {
             self.column_of_moments(body, wanted, chosen, &rivals)
         } else {
-            let is_property =
-                matches!(words(body.title(column))[..], [_, last] if has_any(&[last], &PROPERTIES));
-            (!is_property || rivals.is_empty()).then_some(column)
+            (!is_property(body.title(column)) || rivals.is_empty()).then_some(column)
         };
         settled.ok_or_else(|| {
             const NAMED_MAX: usize = 10;

@@ -203,7 +203,7 @@ impl HubNode {
         // A spot-check and its reference run must be read alike, so their task has no say.
         let Some((task, false)) = self.hub().task_of(copy) else { return answer.is_empty() };
         let task = self.hub().task(task);
-        match task.and_then(|task| task.spec.validation).unwrap_or(self.config.parameters.trust.validation) {
+        match task.and_then(|task| task.spec.validation).unwrap_or(self.hub().rules().validation()) {
             Validation::None => true,
             // DistriCloud counts an empty answer as a missing one.
             Validation::Districloud => false,

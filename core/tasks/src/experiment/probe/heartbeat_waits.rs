@@ -10,8 +10,8 @@ use crate::hub::CopyId;
 const SHARE_MAX: f64 = 0.1;
 const LOSSES_TO_EXPECTED_MAX: f64 = 3.0;
 const WARNING: &str = "after the loss of a message, tasks wait for the next heartbeat, which is more than a tenth of their time \
-    at workers. `network.loss` and `lossy` faults drop whole messages, but deployed nodes talk over TCP: set \
-    `network.retransmit = true`, or lower `params.heartbeat`";
+    at workers. Deployed nodes talk over TCP, and do not wait so long: for their figures, set `network.retransmit = true`, \
+    or lower `params.heartbeat`";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct HeartbeatWaits {

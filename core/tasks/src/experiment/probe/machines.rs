@@ -241,6 +241,15 @@ impl Machines {
         parts.into_iter().filter_map(|(node, copy)| self.ended(node, copy, None, now, findings)).collect()
     }
 
+    /// What the copies that still run have cost so far, on each of their workers.
+    pub(super) fn running_costs(&self, now: Time) -> impl Iterator<Item = CpuTime> {
+        self.running.iter().map(move |(&(node, _), running)| {
+            let time = self.utilisation.of(node).clock(now).since(running.from_unpaused);
+            let core_seconds = f64::from(running.order.cores) * time.as_secs_f64();
+            CpuTime { task: running.order.task, node, core_seconds, has_answered: false }
+        })
+    }
+
     pub(super) fn finish(&mut self, now: Time, findings: &mut Findings) {
         for ((node, _), running) in &self.running {
             bars(*node, running, now, Ending::Running, findings);

@@ -667,6 +667,10 @@ impl ClusterProbe {
 
     fn finish(&mut self, view: WorldView<'_>, findings: &mut Findings) {
         let now = view.now();
+        // The runner also asks at the end of the warm-up. A copy that runs then counts as a whole, once it has ended.
+        if now > self.tasks.measured_from {
+            self.machines.running_costs(now).for_each(|copy| self.tasks.still_spending(copy));
+        }
         self.machines.finish(now, findings);
         self.cut_off_lines(view, findings);
         self.tasks.cut_off(now, findings);

@@ -58,7 +58,7 @@ pub(crate) fn metrics() -> Vec<Metric> {
         number(
             "wasted",
             "ratio",
-            "share of the core-seconds of ended copies that did not go to a task's first copy with the accepted answer",
+            "share of the core-seconds of copies that did not go to a task's first copy with the accepted answer; one that still runs counts if its task has ended",
         ),
         number("jobs_per_task", "", "assigned copies per validated task, without spot-checks"),
         number("jobs_with_checks_per_task", "", "assigned copies and spot-checks per validated task"),

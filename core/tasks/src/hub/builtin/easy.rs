@@ -5,8 +5,8 @@
 //!
 //! Source: Lifka, "The ANL/IBM SP scheduling system" (JSSPP 1995); Mu'alem and Feitelson, IEEE TPDS 12(6), 2001.
 
-use seedbed_contract::Time;
 use seedbed_contract::ordered::OrderedMap;
+use seedbed_contract::{Duration, Time};
 
 use crate::hub::Transition;
 use crate::hub::entry::{CopyId, TaskId};
@@ -69,13 +69,20 @@ impl Reservation {
     }
 }
 
-/// Rounds down to a whole second. Users estimate in seconds, and the latency of messages must not decide whether a job ends in time.
-const fn truncate_to_second(time: Time) -> Time {
-    const SECOND: u64 = 1_000_000_000;
-    Time(time.0 / SECOND * SECOND)
-}
+const SECOND: Duration = Duration::from_secs(1);
 
 impl Transition<'_> {
+    /// When something ends that starts now, rounded down to a whole second. Users estimate in seconds, and the latency of messages must not
+    /// decide whether a job ends in time.
+    fn end_after(&self, length: Duration) -> Time {
+        let end = self.state.now + length;
+        // A shorter task would seem to end at once, so such tasks could overtake for ever.
+        if length < SECOND && !self.rules.rounds_short_tasks() {
+            return end;
+        }
+        Time(end.0 - end.0 % SECOND.as_nanos())
+    }
+
     /// The time at which a task should end if it starts now on this worker, by the estimate of its user.
     pub(in crate::hub) fn expected_end(
         &self,
@@ -87,11 +94,8 @@ impl Transition<'_> {
         let profile = self.state.extras.profiles.get(&id);
         let estimate = profile.and_then(|profile| profile.estimate);
         let work = estimate.unwrap_or_else(|| self.state.work_at_unit_speed(id, who));
-        truncate_to_second(
-            self.state.now
-                + worker.compute_time(work)
-                + worker.transfer_time(self.state.missing_bytes(id, task, who, self.rules)),
-        )
+        let transfer = worker.transfer_time(self.state.missing_bytes(id, task, who, self.rules));
+        self.end_after(worker.compute_time(work) + transfer)
     }
 
     /// Records the expected end of the copy that is about to start, and charges it to the current reservation.
@@ -101,9 +105,9 @@ impl Transition<'_> {
         let Some(worker) = state.workers.worker(who) else { return };
         let end = match state.tasks.get(&id).filter(|_| assignment.right.is_none()) {
             Some(task) => self.expected_end(id, task, who, worker),
-            None => truncate_to_second(
-                state.now + worker.compute_time(assignment.work) + worker.transfer_time(assignment.data.0),
-            ),
+            None => {
+                self.end_after(worker.compute_time(assignment.work) + worker.transfer_time(assignment.data.0))
+            }
         };
         let alone = [(who, assignment.needs.cores)];
         let parts = if parts.is_empty() { &alone } else { parts };

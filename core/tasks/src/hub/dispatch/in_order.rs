@@ -1,8 +1,8 @@
 //! Dispatch in the order of the queue, for policies under which a waiting task holds workers back from later tasks.
 //!
 //! `fifo` is first come, first served: no task starts on a worker for which an earlier one waits. `easy` is EASY backfilling (Lifka, JSSPP
-//! 1995): only the first waiting task has a reservation, see `easy.rs`. Tasks that may span several workers are dispatched here under every
-//! policy.
+//! 1995): only the first waiting task has a reservation, see `easy.rs`. `fair`, `priority` and `edf` make the same reservation in their own
+//! order, or narrow tasks would take each core that becomes free. Tasks that may span several workers are dispatched here under every policy.
 //!
 //! If all unfinished tasks need the same number of cores and the same memory, a worker that cannot fit one of them can fit none. Then no
 //! task can overtake another, and `dispatch` considers only what has changed.
@@ -23,7 +23,8 @@ use crate::trust::Identity;
 
 const SKIPPED_TASKS_PER_SCAN_MAX: usize = 10_000;
 /// The maximum number of consecutive tasks of a sub-queue that fit a free worker but do not start. The rest of that sub-queue then waits.
-/// The limit does not apply under `easy`, where a short task may follow any number of longer ones.
+/// The limit does not apply under `easy`, where a short task may follow any number of longer ones. Under the other policies with a
+/// reservation, it is their depth of backfilling.
 const UNPLACED_TASKS_MAX: u32 = 256;
 
 /// The workers and the reservation that waiting tasks hold back from later tasks during one scan of the queue.
@@ -31,7 +32,7 @@ const UNPLACED_TASKS_MAX: u32 = 256;
 pub(in crate::hub) struct HeldWorkers {
     /// Workers with free cores for which an earlier task waits.
     workers: OrderedSet<Identity>,
-    /// The reservation of the first waiting task, under `easy`.
+    /// The reservation of the first waiting task.
     pub(in crate::hub) reservation: Option<Reservation>,
 }
 
@@ -51,7 +52,7 @@ impl Transition<'_> {
     fn has_strict_order(&self) -> bool {
         match self.queue_policy {
             QueuePolicy::Fifo => self.rules.has_strict_fifo(),
-            queue => queue == QueuePolicy::Easy,
+            queue => self.rules.reserves_under(queue),
         }
     }
 
@@ -104,7 +105,7 @@ impl Transition<'_> {
             }
             if may_continue {
                 heads.insert((next, id));
-            } else {
+            } else if self.holds.reservation.is_none() {
                 self.count_override(Override::CutShort, 1);
             }
         }
@@ -130,21 +131,22 @@ impl Transition<'_> {
         self.holds.workers = lines.map(|(who, _)| who).collect();
     }
 
-    /// Under a strict order, holds the free workers that a waiting task could use, unless `easy` has or can make a reservation.
+    /// Under a strict order, holds the free workers that a waiting task could use, or makes its reservation.
     fn hold_workers_for(&mut self, id: TaskId) {
         if !self.has_strict_order() || self.holds.reservation.is_some() {
             return;
+        }
+        if self.rules.reserves_under(self.queue_policy) {
+            self.holds.reservation = self.earliest_reservation(id);
+            // Without a reservation, the task waits for a worker that is away. No later task can delay it, so the next one may reserve.
+            if self.holds.reservation.is_some() || !self.rules.holds_without_reservation() {
+                return;
+            }
         }
         let Some(task) = self.state.tasks.get(&id) else { return };
         let idle = self.state.workers.by_most_free_cores();
         let of_use = idle.filter(|(who, worker)| self.could_use(id, task, *who, worker)).map(|(who, _)| who);
         let of_use: Vec<Identity> = of_use.collect();
-        if self.queue_policy == QueuePolicy::Easy {
-            self.holds.reservation = self.earliest_reservation(id);
-            if self.holds.reservation.is_some() {
-                return;
-            }
-        }
         self.holds.workers.extend(of_use);
     }
 
@@ -173,7 +175,7 @@ impl Transition<'_> {
             })
     }
 
-    /// Whether the workers that are not held have enough free capacity for a task. Ignores the reservation of `easy`.
+    /// Whether the workers that are not held have enough free capacity for a task. Ignores a reservation.
     fn has_capacity_for(&self, id: TaskId) -> bool {
         let Some(task) = self.state.tasks.get(&id) else { return false };
         let needs = &task.spec.needs;

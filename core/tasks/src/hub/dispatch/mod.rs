@@ -464,7 +464,7 @@ impl Transition<'_> {
         bytes: u64,
         parts: Vec<WorkerCores>,
     ) -> CopyId {
-        if self.queue_policy == QueuePolicy::Easy {
+        if self.rules.reserves_under(self.queue_policy) {
             self.record_expected_end(&assignment, &parts);
         }
         let needs_start = self.rules.saves_timing() && (self.has_batch_policy() || self.makes_plans());

@@ -149,7 +149,7 @@ impl Transition<'_> {
         let mut order: Vec<usize> = instance.graph().order().collect();
         order.cold_sort_by_key(|task| bookings[*task].start);
         self.set_workflow_keys(user, planning.first, tasks, &order);
-        self.install_plan(planning.first, &order, &bookings, &planning.worker_ids);
+        self.install_plan(planning.first, instance.graph(), &order, &bookings, &planning.worker_ids);
         true
     }
 

@@ -5,20 +5,20 @@
 //! of the decisions, each workflow had its own order for each core.
 //!
 //! A plan is not updated. It applies to a task until its worker is lost, blacklisted or not trusted enough, or until a second after
-//! `plan_times` its planned end. Then the node policy chooses a worker.
+//! `plan_times` its planned end. Then the node policy chooses a worker. Plans ignore messages, so that deadline adds their round trips.
 
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_contract::{Duration, Time};
 use serde::{Deserialize, Serialize};
 
-use crate::dag::Booking;
+use crate::dag::{Booking, TaskGraph};
 use crate::hub::Transition;
 use crate::hub::dispatch::overrides::Override;
 use crate::hub::entry::TaskId;
 use crate::hub::state::Alarm;
 use crate::trust::Identity;
 
-/// The time that is added to each plan's deadline. Plans ignore messages and the log, which must not make short tasks count as late.
+/// The time that is added to each plan's deadline, so that a short delay of the hub does not make short tasks count as late.
 const PLAN_SLACK: Duration = Duration::from_secs(1);
 
 /// The worker for which a task is planned, and how long that plan applies.
@@ -96,11 +96,25 @@ impl PlannedRuns {
     }
 }
 
+/// For each task, the most tasks that run one after the other until it has ended: by their dependencies, or because they share a core.
+fn steps_until_end(graph: &TaskGraph, order: &[usize], bookings: &[Booking]) -> Vec<u64> {
+    let mut steps = vec![0; bookings.len()];
+    let mut on_core: OrderedMap<(usize, usize), u64> = OrderedMap::new();
+    for &task in order {
+        let on_core = on_core.entry((bookings[task].worker, bookings[task].core)).or_default();
+        let before = graph.predecessors(task).map(|(earlier, _)| steps[earlier]).fold(*on_core, u64::max);
+        steps[task] = before + 1;
+        *on_core = steps[task];
+    }
+    steps
+}
+
 impl Transition<'_> {
     /// Stores the plan for the tasks from `first` on. `order` has their indices by planned start, and `worker_ids` the plan's workers.
     pub(in crate::hub) fn install_plan(
         &mut self,
         first: TaskId,
+        graph: &TaskGraph,
         order: &[usize],
         bookings: &[Booking],
         worker_ids: &[Identity],
@@ -108,6 +122,9 @@ impl Transition<'_> {
         let now = self.state.now;
         let grace = if self.rules.saves_timing() { PLAN_SLACK } else { Duration::ZERO };
         let mut last_on_core: OrderedMap<(usize, usize), TaskId> = OrderedMap::new();
+        // At worst, the tasks of earlier plans come one after the other, and this workflow waits for their messages, too.
+        let earlier_steps = self.state.timing.turns.by_task.len() as u64;
+        let steps = steps_until_end(graph, order, bookings);
         for (nth, at) in order.iter().enumerate() {
             let id = TaskId(first.0 + *at as u64);
             let booking = bookings[*at];
@@ -124,7 +141,8 @@ impl Transition<'_> {
             {
                 before.after = Some(id);
             }
-            let until = now + booking.finish * u64::from(self.rules.hub.plan_times) + grace;
+            let end = booking.finish + self.rules.messages_per_step() * (earlier_steps + steps[*at]);
+            let until = now + end * u64::from(self.rules.hub.plan_times) + grace;
             if self.rules.saves_timing() {
                 // Even a task that never becomes ready must give up its turn, because other workflows wait behind it.
                 self.state.alarms.insert((until, Alarm::Plan(id)));

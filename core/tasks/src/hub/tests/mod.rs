@@ -139,7 +139,14 @@ impl Bench {
         }
         let parameters = &self.hub.rules.hub;
         let is_strict = parameters.binding == Binding::Late
-            && matches!(parameters.queue, QueuePolicy::Fifo | QueuePolicy::Easy);
+            && matches!(
+                parameters.queue,
+                QueuePolicy::Fifo
+                    | QueuePolicy::Easy
+                    | QueuePolicy::Fair
+                    | QueuePolicy::Priority
+                    | QueuePolicy::Edf
+            );
         let is_kept = |id: &TaskId, worker: &state::workers::Worker| {
             let key = (state.tasks[id].key, *id);
             let waits = |other: &TaskId| {

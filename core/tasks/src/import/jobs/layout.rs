@@ -26,6 +26,8 @@ pub(super) struct Layout {
     pub(super) sacct: Option<Sacct>,
     /// Whether the points in time were the day numbers of a spreadsheet.
     pub(super) has_day_numbers: bool,
+    /// Whether the column of durations has no value at all.
+    pub(super) lacks_run_times: bool,
     pub(super) arrival: Option<Moments>,
     pub(super) start: Option<Moments>,
     pub(super) end: Option<Moments>,
@@ -33,7 +35,7 @@ pub(super) struct Layout {
     pub(super) estimate: Option<Measure<Unit>>,
     pub(super) deadline: Option<Measure<Unit>>,
     pub(super) due: Option<Moments>,
-    /// The first of them with a value counts: the cores that a job requested, or else those that it got.
+    /// The first of them with a value counts: the cores that a job held, or else those that it requested.
     pub(super) cores: Vec<Measure<CoreUnit>>,
     pub(super) ram: Option<Measure<Bytes>>,
     pub(super) input: Option<Measure<Bytes>>,
@@ -139,6 +141,7 @@ impl Layout {
             is_gwf: finder.is_gwf,
             sacct: Sacct::find(table, body, keys),
             has_day_numbers: false,
+            lacks_run_times: duration.is_some_and(|column| finder.values(column).next().is_none()),
             arrival,
             start,
             end,
@@ -448,7 +451,7 @@ impl<'t> Finder<'t> {
     fn cores(&mut self) -> Result<Vec<Measure<CoreUnit>>, TableError> {
         let key = &self.keys.cores;
         let requested = if key.is_none() { self.column(titles::REQUESTED_CORES, None)? } else { None };
-        let columns = requested.into_iter().chain(self.column(titles::CORES, source(key))?);
+        let columns = self.column(titles::CORES, source(key))?.into_iter().chain(requested);
         let measure = |column| {
             let unit =
                 unit(key).or_else(|| self.headings(column).find_map(titles::core_share).map(CoreUnit::Named));

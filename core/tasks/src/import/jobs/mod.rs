@@ -14,7 +14,7 @@ mod titles;
 
 use seedbed_contract::Duration;
 use seedbed_contract::distribution::Reading;
-use seedbed_contract::import::swf_reading;
+use seedbed_contract::import::swf_with_reading;
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::settings::Bytes;
 use seedbed_contract::table::columns::{body_with_few_titles, has_extra_bars};
@@ -23,7 +23,7 @@ use seedbed_contract::table::notes::Notes;
 use seedbed_contract::table::{Body, Columns, Table, TableError};
 use seedbed_sort::ColdSort;
 
-use super::{ARRIVALS_MAX, Arrival, swf};
+use super::{ARRIVALS_MAX, Arrival};
 use crate::hub::UserId;
 use cells::{BadCell, Moment, Row};
 use doubts::Review;
@@ -145,10 +145,10 @@ pub(crate) fn read(text: &str, keys: Option<&JobColumns>) -> Result<(Jobs, Readi
             Err("is in the Standard Workload Format, whose columns are fixed: remove `columns`".into())
         }
         (Form::Swf | Form::Numbers, None) => {
-            let log = swf(text).map_err(|error| error.to_string())?;
+            let (log, reading) = swf_with_reading(text).map_err(|error| error.to_string())?;
             let jobs =
                 Jobs { list: log.iter().map(Job::from).collect(), has_arrivals: true, ..Jobs::default() };
-            let reading = swf_reading(&log).with_first_rows(jobs.described());
+            let reading = reading.with_first_rows(jobs.described());
             Ok((jobs, reading))
         }
         _ => table(text, keys.unwrap_or(&JobColumns::default())).map_err(|error| error.to_string()),
@@ -292,6 +292,8 @@ struct Tally {
     first_bad: Option<TableError>,
     unknown: usize,
     rounded: usize,
+    /// The jobs that held other cores than they had requested.
+    resized: usize,
     bounds: usize,
     tasks: Option<u64>,
 }
@@ -329,6 +331,7 @@ impl Tally {
                 Ok(Content::Job(listed)) => {
                     self.unknown += usize::from(listed.job.run.is_none());
                     self.rounded += usize::from(listed.has_rounded_cores);
+                    self.resized += usize::from(listed.has_other_request);
                     self.bounds += usize::from(listed.has_bounds);
                     if let Some((user, column)) = listed.job.user.zip(layout.user) {
                         self.user_names.entry(user).or_insert_with(|| table.text(index, column).into());
@@ -374,6 +377,8 @@ impl Tally {
             (self.unknown > 0)
                 .then(|| format!("jobs with the duration -1, which take `work`: {}", self.unknown)),
             (self.rounded > 0).then(|| format!("jobs whose cores were rounded up: {}", self.rounded)),
+            (self.resized > 0)
+                .then(|| format!("jobs that held other cores than they requested: {}", self.resized)),
             (self.bounds > 0)
                 .then(|| format!("jobs with a bound such as `>24`, which counts as 24: {}", self.bounds)),
         ];

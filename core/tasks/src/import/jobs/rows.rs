@@ -1,8 +1,9 @@
 //! Turns one row of a table into a job.
 
 use seedbed_contract::Duration;
+use seedbed_contract::table::Cell;
 
-use super::cells::{BadCell, Moment, Row, span};
+use super::cells::{BadCell, Cores, Moment, Row, span};
 use super::keys::{JobColumns, PriorityOrder};
 use super::layout::{Layout, Moments};
 use super::{Job, JobName, TASKS_MAX, sacct};
@@ -38,6 +39,8 @@ pub(super) struct Listed {
     /// 0 in a table without arrivals.
     pub(super) arrival: Moment,
     pub(super) has_rounded_cores: bool,
+    /// Whether it requested other cores than it held.
+    pub(super) has_other_request: bool,
     pub(super) has_bounds: bool,
 }
 
@@ -47,6 +50,7 @@ pub(super) enum Skip {
     Unfinished,
     NoArrival,
     NoStart,
+    NoRunTime,
     NoTasks,
     Step,
 }
@@ -58,6 +62,7 @@ impl Skip {
             Self::Unfinished => "unfinished",
             Self::NoArrival => "without an arrival",
             Self::NoStart => "without a start",
+            Self::NoRunTime => "without a run time",
             Self::NoTasks => "without tasks",
             Self::Step => "steps of jobs",
         }
@@ -79,21 +84,14 @@ pub(super) fn read(row: Row<'_>, layout: &Layout, keys: &JobColumns) -> Result<C
         Times::Lacking(skip) => return Ok(Content::Skipped(skip)),
     };
     // A job that was withdrawn from the queue would wait for its cores here, and hold up others.
-    let has_never_started = || {
-        layout
-            .start
-            .is_some_and(|start| row.is_missing(start.column) || arrival > 0 && row.text(start.column) == "0")
-            || layout.sacct.is_some_and(|sacct| sacct.has_never_started(row, state))
-    };
-    if run == Some(Duration::ZERO) && has_never_started() {
+    if has_never_started(row, layout, state, arrival, run) {
         return Ok(Content::Skipped(Skip::NoStart));
     }
     let tasks = optional(layout.tasks, |column| row.count(column, TASKS_MAX, "0 to 100,000 tasks"))?;
     if tasks == Some(0) {
         return Ok(Content::Skipped(Skip::NoTasks));
     }
-    let mut cores = layout.cores.iter().map(|cores| row.cores(cores.column, cores.unit.cores()));
-    let cores = cores.find_map(Result::transpose).transpose()?;
+    let (cores, has_other_request) = held_cores(row, layout)?;
     let due = optional(layout.due, |due| {
         let early = BadCell { column: due.column, expected: "a deadline after the job's arrival" };
         row.moment(&due)?.map(|due| span(due - arrival).ok_or(early)).transpose()
@@ -121,8 +119,50 @@ pub(super) fn read(row: Row<'_>, layout: &Layout, keys: &JobColumns) -> Result<C
         job,
         arrival,
         has_rounded_cores: cores.is_some_and(|cores| cores.is_rounded),
+        has_other_request,
         has_bounds: amounts.any(|column| row.is_bound(column)),
     }))
+}
+
+fn has_never_started(
+    row: Row<'_>,
+    layout: &Layout,
+    state: &str,
+    arrival: Moment,
+    run: Option<Duration>,
+) -> bool {
+    let lacks_start = layout
+        .start
+        .is_some_and(|start| row.is_missing(start.column) || arrival > 0 && row.text(start.column) == "0");
+    // A log in SWF that was saved as a table has the status 5.
+    let is_cancelled =
+        state == "5" || state.get(.."cancel".len()).is_some_and(|it| it.eq_ignore_ascii_case("cancel"));
+    let has_no_cores = || {
+        let lacks_allocation = match layout.cores[..] {
+            [held, _requested] => row.is_missing(held.column) || is_zero(row, held.column),
+            [only] => is_zero(row, only.column),
+            _ => false,
+        };
+        lacks_allocation || layout.sacct.is_some_and(|sacct| sacct.has_no_nodes(row))
+    };
+    // Older versions of Slurm give a cancelled job the moment of its cancellation as its start.
+    lacks_start && is_cancelled
+        || run == Some(Duration::ZERO) && (lacks_start || is_cancelled || has_no_cores())
+}
+
+fn is_zero(row: Row<'_>, column: usize) -> bool {
+    row.cell(column) == Cell::Number(0.0, None)
+}
+
+/// The cores that a job held, or else those that it requested. Also tells whether the row has both, and they differ.
+fn held_cores(row: Row<'_>, layout: &Layout) -> Result<(Option<Cores>, bool), BadCell> {
+    let read =
+        |nth: usize| optional(layout.cores.get(nth), |cores| row.cores(cores.column, cores.unit.cores()));
+    Ok(match (read(0)?, read(1)?) {
+        (Some(_), Some(requested)) if is_zero(row, layout.cores[0].column) => (Some(requested), false),
+        (Some(held), Some(requested)) => (Some(held), held.count != requested.count),
+        (held, requested) => (held.or(requested), false),
+    })
 }
 
 fn is_finished(state: &str, keys: &JobColumns, is_sacct: bool) -> bool {
@@ -161,11 +201,16 @@ fn times(row: Row<'_>, layout: &Layout) -> Result<Times, BadCell> {
         }
         (None, None) => None,
     };
-    // A log in SWF keeps its jobs of unknown run time, so its copy as a table does, too. In GWF, such jobs never ran.
-    let is_unknown = layout.duration.is_some_and(|duration| row.is_unknown(duration.column));
-    let is_kept = is_unknown && layout.end.is_none() && !layout.is_gwf;
-    if run.is_none() && !is_kept {
-        return Ok(Times::Lacking(Skip::Unfinished));
+    if run.is_none() {
+        let is_unknown =
+            layout.end.is_none() && layout.duration.is_some_and(|duration| row.is_unknown(duration.column));
+        if !is_unknown {
+            return Ok(Times::Lacking(Skip::Unfinished));
+        }
+        // As in SWF, only a log without any run times takes them from the scenario.
+        if !layout.lacks_run_times {
+            return Ok(Times::Lacking(Skip::NoRunTime));
+        }
     }
     let before_end = end.zip(run).map(|(end, run)| end - Moment::from(run.as_nanos()));
     Ok(match (layout.arrival.or(layout.start), arrival) {

@@ -10,8 +10,8 @@ const OWN_TITLES: [&str; 8] =
     ["JobIDRaw", "ElapsedRaw", "AllocCPUS", "ReqCPUS", "ReqMem", "NNodes", "AllocTRES", "TimelimitRaw"];
 /// Titles that count only with Slurm's capitals, and only two together.
 const USUAL_TITLES: [&str; 6] = ["JobID", "JobName", "Submit", "Elapsed", "NCPUS", "Timelimit"];
-/// The fields that a job has, and its steps lack.
-const OF_JOBS_ONLY: [&str; 4] = ["Partition", "User", "Timelimit", "TimelimitRaw"];
+/// The fields that a job has, and its steps lack. Since Slurm 25.05, a step may have a time limit, so the first one in a table decides.
+const OF_JOBS_ONLY: [&str; 4] = ["User", "Partition", "Timelimit", "TimelimitRaw"];
 /// The fields that users write. They may contain bars, which `sacct` does not quote.
 const FREE_TEXTS: [&str; 8] =
     ["JobName", "SubmitLine", "Constraints", "Comment", "AdminComment", "SystemComment", "Extra", "WorkDir"];
@@ -26,7 +26,7 @@ pub(super) struct Sacct {
     /// The first column that may contain bars.
     pub(super) free_text: Option<usize>,
     name: Option<usize>,
-    of_jobs_only: [Option<usize>; OF_JOBS_ONLY.len()],
+    of_jobs_only: Option<usize>,
     allocated: Option<usize>,
 }
 
@@ -46,25 +46,23 @@ impl Sacct {
             nodes: body.position(&["NNodes", "AllocNodes", "ReqNodes"]),
             free_text: FREE_TEXTS.into_iter().filter_map(|title| body.position(&[title])).min(),
             name: body.position(&["JobName"]),
-            of_jobs_only: OF_JOBS_ONLY.map(|title| body.position(&[title])),
-            allocated: body.position(&["AllocCPUS", "AllocNodes"]),
+            of_jobs_only: OF_JOBS_ONLY.into_iter().find_map(|title| body.position(&[title])),
+            allocated: body.position(&["AllocNodes"]),
         })
     }
 
     /// Whether a row is a step, such as `17.batch` or `17_2.0`. It runs on the cores of its job, which has a row of its own.
     pub(super) fn is_step(self, row: Row<'_>) -> bool {
-        let mut own = self.of_jobs_only.into_iter().flatten().peekable();
         match self.id.map(|column| row.text(column)) {
             Some(id) if id.contains('.') => true,
             Some(id) if !id.ends_with(CUT) => false,
-            _ if own.peek().is_some() => own.all(|column| row.text(column).is_empty()),
+            _ if let Some(column) = self.of_jobs_only => row.text(column).is_empty(),
             _ => self.name.is_some_and(|column| ["batch", "extern"].contains(&row.text(column))),
         }
     }
 
-    /// Whether a job that took no time has never started. Older versions give it the moment of its cancellation as its start.
-    pub(super) fn has_never_started(self, row: Row<'_>, state: &str) -> bool {
-        state.starts_with("CANCELLED") || self.allocated.is_some_and(|column| row.text(column) == "0")
+    pub(super) fn has_no_nodes(self, row: Row<'_>) -> bool {
+        self.allocated.is_some_and(|column| row.text(column) == "0")
     }
 
     /// The nodes of a job. Slurm writes 2,048 as `2K`.
@@ -81,7 +79,7 @@ impl Sacct {
 
     /// Whether the row of a job has lost what tells it from a step, or its user from others.
     pub(super) fn is_cut(self, row: Row<'_>, user: Option<usize>) -> bool {
-        let id = if self.of_jobs_only == [None; OF_JOBS_ONLY.len()] { self.id } else { None };
+        let id = if self.of_jobs_only.is_none() { self.id } else { None };
         id.into_iter().chain(user).any(|column| row.text(column).ends_with(CUT)) && !self.is_step(row)
     }
 }

@@ -125,7 +125,7 @@ fn cores_and_memory_have_units() {
         ("duration,cpu,memory\ns,%,MiB\n1,300,2", "{}", 3, 2 << 20),
         ("duration,cpus,mem_GB\n1,0,1.5", "{}", 1, 1_500_000_000),
         ("duration,NCPUS,ReqMem\n1,2500m,4G", "{}", 3, 4 << 30),
-        ("duration,NProcs,ReqNProcs,memory\n1,4,8,16Mi", "{}", 8, 16 << 20),
+        ("duration,NProcs,ReqNProcs,memory\n1,4,8,16Mi", "{}", 4, 16 << 20),
         ("duration,NProcs,ReqNProcs,memory\n1,4,-1,16 MB", "{}", 4, 16_000_000),
         (
             "duration,vmcorecount,vmmemory\n1,>24,>64",
@@ -180,17 +180,14 @@ fn a_log_gives_the_same_jobs_in_three_formats() {
     assert_eq!(times(&swf), [(0.0, 5.0), (30.0, 10.0)]);
     assert_eq!(unnamed(&lines(6)), swf);
     assert_eq!(unnamed(&format!("# Grid Workloads Format\n#\n{}", lines(17).replace(' ', "\t"))), swf);
-    assert_eq!(unnamed("submit,run_time,procs,req_time,user_id\n50,10,4,30,7\n20,5,3,-1,8\n"), swf);
+    assert_eq!(unnamed("submit,run_time,procs,req_time,user_id\n50,10,2,30,7\n20,5,3,-1,8\n"), swf);
 }
 
 #[test]
-fn a_job_of_unknown_run_time_stays_as_in_a_log_and_is_counted() {
+fn a_job_of_unknown_run_time_is_skipped_and_counted() {
     let (list, reading) = jobs("arrival,duration\n0,-1\n1,\n2,5", "{}");
-    assert_eq!(list.iter().map(|job| job.run).collect::<Vec<_>>(), [None, Some(Duration::from_secs(5))]);
-    assert_eq!(
-        reading.remarks,
-        ["rows skipped: 1 of 3 (1 unfinished)", "jobs with the duration -1, which take `work`: 1"]
-    );
+    assert_eq!(times(&list), [(0.0, 5.0)]);
+    assert_eq!(reading.remarks, ["rows skipped: 2 of 3 (1 unfinished, 1 without a run time)"]);
 }
 
 #[test]
@@ -400,4 +397,65 @@ proptest! {
     ) {
         let _ = read(&format!("{titles}\n{rows}"), None);
     }
+}
+
+#[test]
+fn only_what_held_cores_is_load_with_the_cores_that_it_held() {
+    // Run time, allocated and requested processors, and status. The jobs have held 4 * 100 + 8 * 50 + 2 * 10 + 3 * 20 core-seconds.
+    let rows = [
+        (100, 4, 4, 1),
+        (-1, -1, 8, 5),
+        (50, 8, 1, 1),
+        (0, 0, 8, 5),
+        (10, 2, 2, 5),
+        (-1, 4, 4, 0),
+        (20, -1, 3, 1),
+    ];
+    let text = |head: &str, line: &dyn Fn(usize, (i32, i32, i32, i32)) -> String| {
+        rows.iter().enumerate().fold(head.to_owned(), |text, (nth, row)| text + &line(nth + 1, *row) + "\n")
+    };
+    let swf = |nth, (run, held, asked, status)| {
+        format!("{nth} {nth} 0 {run} {held} -1 -1 {asked} -1 -1 {status} 1 1 -1 -1 -1 -1 -1")
+    };
+    let sacct = |nth, (run, held, asked, status): (i32, i32, i32, i32)| {
+        let (run, held) = if run < 0 { (0, 0) } else { (run, held.max(0)) };
+        let state = if status == 5 { "CANCELLED by 7" } else { "FAILED" };
+        format!(
+            "{nth}|ann|{nth}|{run}|{asked}|{held}|{state}|10\n{nth}.0||{nth}|{run}|{asked}|{held}|{state}|5"
+        )
+    };
+    for (form, log) in
+        [
+            ("Standard Workload Format", text("", &swf)),
+            ("Grid Workloads Format", text("", &|nth, row| swf(nth, row) + &" -1".repeat(11))),
+            (
+                "table",
+                text(
+                    "submit,runtime,allocated_processors,requested_processors,status\n",
+                    &|nth, (run, held, asked, status)| format!("{nth},{run},{held},{asked},{status}"),
+                ),
+            ),
+            (
+                "output of sacct",
+                text("JobName|User|Submit|ElapsedRaw|ReqCPUS|NCPUS|State|TimelimitRaw\n", &sacct),
+            ),
+        ]
+    {
+        let (jobs, reading) = read(&log, None).unwrap_or_else(|error| panic!("{form}: {error}"));
+        let core_seconds: f64 =
+            jobs.list.iter().map(|job| job.run.unwrap().as_secs_f64() * f64::from(job.cores.unwrap())).sum();
+        assert_eq!((reading.form.as_str(), jobs.list.len(), core_seconds), (form, 4, 880.0));
+        assert!(
+            reading.remarks.iter().any(|remark| remark.contains("without a start")),
+            "{form}: {:?}",
+            reading.remarks
+        );
+    }
+}
+
+#[test]
+fn a_log_without_any_run_times_keeps_its_jobs() {
+    let line = |nth: u32| format!("{nth} {nth} 0 -1 4 -1 -1 4 -1 -1 1 1 1 -1 -1 -1 -1 -1\n");
+    let (jobs, _) = read(&(line(1) + &line(2)), None).unwrap();
+    assert_eq!(jobs.list.iter().map(|job| job.run).collect::<Vec<_>>(), [None, None]);
 }

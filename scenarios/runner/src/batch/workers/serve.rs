@@ -143,7 +143,7 @@ fn serve_experiment(
                     AuditedRun::Case(case) => (cases.case(&case), AuditExtent::Whole),
                     AuditedRun::Point { point, seed } => {
                         let target = Target::new(&experiment, &experiment.points[point], registry);
-                        (target.ok().map(|target| target.seed(seed)), AuditExtent::FirstPart)
+                        (target.ok().map(|target| target.beginning(seed)), AuditExtent::FirstPart)
                     }
                 };
                 let transcript = case.map(|case| {

@@ -70,7 +70,7 @@ impl MaelstromPlan {
             );
         }
         if !spec.nemesis.is_empty()
-            && scenario.run.duration.as_nanos() / spec.nemesis_interval.as_nanos() > NEMESIS_ROUNDS_MAX
+            && scenario.duration().as_nanos() / spec.nemesis_interval.as_nanos() > NEMESIS_ROUNDS_MAX
         {
             let message =
                 format!("the run is more than {NEMESIS_ROUNDS_MAX} times as long as `nemesis_interval`");

@@ -23,6 +23,7 @@ pub use self::messages::{SweepAnswer, SweepRequest};
 use self::pace::Pace;
 use self::pass::{Asked, Pass};
 use super::exchange::Exchange;
+use super::open_sessions::OpenSession;
 use crate::reconcile::SessionOutcome;
 use crate::replica::flow::channel::Position;
 use crate::replica::messages::{Message, Notice, SessionId, Timer};
@@ -106,6 +107,18 @@ impl Sweep {
 impl Sweeps {
     pub(in crate::replica) fn clear(&mut self) {
         *self = Self::default();
+    }
+
+    pub(super) fn open_passes(&self) -> impl Iterator<Item = OpenSession> {
+        self.own.iter().flat_map(|(&peer, sweep)| {
+            sweep.passes.iter().map(move |&Pass { cost, documents, document_bytes, .. }| OpenSession {
+                peer,
+                cost,
+                documents,
+                document_bytes,
+                has_compared: false,
+            })
+        })
     }
 
     pub(in crate::replica) fn is_own(&self, member: NodeId, collection: &Name) -> bool {

@@ -417,6 +417,14 @@ impl Tasks {
         }
     }
 
+    /// Adds the cost of a copy that still runs at the end, if it can no longer be of use.
+    pub(super) fn still_spending(&mut self, copy: CpuTime) {
+        let is_open = |id: TaskId| self.all.get(id).is_some_and(|task| task.fate == Fate::Open);
+        if !copy.task.is_some_and(is_open) {
+            self.wasted_core_seconds += copy.core_seconds;
+        }
+    }
+
     /// Decides the fate of a task. Returns false if it has one already.
     fn settle(&mut self, id: TaskId, fate: Fate, hub: &Hub) -> bool {
         let task = &mut self.all[id];

@@ -365,8 +365,8 @@ impl Load {
             || self.submissions.columns.as_ref().is_some_and(JobColumns::has_inputs)
     }
 
-    pub(crate) fn has_outputs(&self) -> bool {
-        !self.submissions.output.is_zero() || self.jobs.list.iter().any(|job| job.output.is_some())
+    pub(crate) fn has_outputs_of_jobs(&self) -> bool {
+        self.jobs.list.iter().any(|job| job.output.is_some())
     }
 
     /// The user whose turn it is.

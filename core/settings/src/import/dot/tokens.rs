@@ -1,6 +1,6 @@
 //! Splits a text in DOT, the language of Graphviz, into words and signs.
 
-use super::{ImportError, excerpt};
+use crate::import::{ImportError, excerpt};
 
 /// A word or a sign of the text, with its line.
 #[derive(Clone, Debug, PartialEq)]
@@ -10,21 +10,19 @@ pub struct Token {
     /// The sign, or the word without its quotes.
     pub text: String,
     /// Whether it is a sign, not a word.
-    pub is_sign: bool,
+    pub(super) is_sign: bool,
     /// Whether it is a word in quotes, which is never a keyword.
-    pub is_quoted: bool,
+    pub(super) is_quoted: bool,
 }
 
 impl Token {
     /// Whether it is this sign.
-    #[must_use]
-    pub fn is(&self, sign: &str) -> bool {
+    pub(super) fn is(&self, sign: &str) -> bool {
         self.is_sign && self.text == sign
     }
 
     /// Whether it is this keyword, in any case.
-    #[must_use]
-    pub fn is_keyword(&self, keyword: &str) -> bool {
+    pub(super) fn is_keyword(&self, keyword: &str) -> bool {
         !self.is_quoted && self.text.eq_ignore_ascii_case(keyword)
     }
 
@@ -41,8 +39,8 @@ const SIGNS: &str = "{}[]=,;";
 ///
 /// # Errors
 /// If a quoted word does not end.
-pub fn tokens(text: &str, edge: &str) -> Result<Vec<Token>, ImportError> {
-    let (mut tokens, mut rest, mut line) = (Vec::new(), text, 1);
+pub(super) fn tokens(text: &str, edge: &str) -> Result<Vec<Token>, ImportError> {
+    let (mut tokens, mut rest, mut line) = (Vec::<Token>::new(), text, 1);
     while let Some(first) = rest.chars().next() {
         let word = |text: &str| Token { line, text: text.into(), is_sign: false, is_quoted: false };
         let length = if first.is_whitespace() {
@@ -54,7 +52,19 @@ pub fn tokens(text: &str, edge: &str) -> Result<Vec<Token>, ImportError> {
         } else if first == '"' || first == '<' {
             let end = if first == '"' { closing_quote(rest) } else { closing_bracket(rest) };
             let end = end.ok_or_else(|| ImportError::text(line, 1, "a quoted name does not end"))?;
-            tokens.push(Token { is_quoted: true, ..word(&rest[1..end].replace("\\\"", "\"")) });
+            // A backslash continues a line, and `+` joins two quoted words.
+            let quoted = rest[1..end].replace("\\\"", "\"").replace("\\\n", "");
+            match tokens.as_mut_slice() {
+                [
+                    ..,
+                    Token { is_quoted: true, text: before, .. },
+                    Token { is_quoted: false, text: sign, .. },
+                ] if sign == "+" => {
+                    before.push_str(&quoted);
+                    tokens.pop();
+                }
+                _ => tokens.push(Token { is_quoted: true, ..word(&quoted) }),
+            }
             end + 1
         } else if rest.starts_with(edge) || SIGNS.contains(first) {
             let sign = if SIGNS.contains(first) { &rest[..1] } else { edge };

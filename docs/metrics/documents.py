@@ -584,7 +584,7 @@ class _Reading(NamedTuple):
         return is_overwritten or not (_covers(self.shown.seen, write.stamp) or is_put_anew)
 
     def is_older_than(self, write: _Write, paths: str) -> bool:
-        """Of a write that it lacks: whether it shows nothing later at one of these paths. No paths stand for the whole document."""
+        """Of a write that it lacks: whether it shows nothing later at one of these paths, or of the document if it has none."""
         if self.shown is None or self.shows_winner(write):
             return True
         return min(_holders(self.shown.stamps, json.dumps(json.loads(paths) or [""]))) < write.stamp

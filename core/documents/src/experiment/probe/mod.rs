@@ -403,7 +403,7 @@ impl ReplicaProbe {
                 if let Some(reads) = &mut self.reads {
                     reads.on_acknowledged(
                         (node, id),
-                        (&receipt, overruled),
+                        (&receipt, write.content, overruled),
                         is_of_one_document(command, reply),
                         spreading,
                         view,

@@ -6,6 +6,7 @@
 use seedbed_contract::ordered::OrderedMap;
 use seedbed_contract::{CommandId, Findings, NodeId, Time};
 
+use super::acknowledged::Content;
 use super::guarantees::{Answer, Guarantees, Outcome};
 use super::reading::{Mark, Reading};
 use super::spreading::{Spreading, collection_epoch};
@@ -151,7 +152,7 @@ impl Reads {
     pub(super) fn on_acknowledged(
         &mut self,
         (node, number): (NodeId, CommandId),
-        (receipt, overruled): (&Receipt, Vec<Mark>),
+        (receipt, content, overruled): (&Receipt, Content<'_>, Vec<Mark>),
         is_single: bool,
         spreading: &Spreading,
         view: WorldView<'_>,
@@ -161,7 +162,14 @@ impl Reads {
         // The marks of one lane must ascend.
         marks.extend(overruled.into_iter().rev());
         let life = (receipt.collection.clone(), receipt.collection_epoch, receipt.id);
-        if self.staleness.on_acknowledged(&life, &marks, &receipt.paths, view.now()) {
+        // A write that has lost at once has set no path, and must not be taken for a deletion.
+        let meant = receipt.paths.is_empty().then(|| content.paths());
+        if self.staleness.on_acknowledged(
+            &life,
+            &marks,
+            meant.as_deref().unwrap_or(&receipt.paths),
+            view.now(),
+        ) {
             self.prune(&life, spreading, view);
         }
         if is_single {

@@ -248,11 +248,16 @@ fn a_scenario_that_misses_its_question_is_told_what_to_write() {
         ("files", vec![load("stored = true"), erasure("1s")], "before the `stored` files", "fault.0.at=3s"),
         (
             "files",
-            vec![load(""), "network.uplink = '1Gbit/s'".into()],
+            vec![load(""), "network.uplink = '1Gbit/s'".into(), chart("download_latency_ms")],
             "several holders",
             "network.downlink=1Gbit/s",
         ),
-        ("files", vec![load(""), erasure("9s")], "To see the repair", "params.repair_after=5s"),
+        (
+            "files",
+            vec![load(""), erasure("9s"), chart("repair_ms")],
+            "To see the repair",
+            "params.repair_after=5s",
+        ),
         ("files", vec![load("sizes = ['4KiB']")], "have no chunks", "workload.command.sizes=['5KiB']"),
     ];
     for (protocol, lines, note, cure) in cases {

@@ -1,7 +1,7 @@
 //! Reports where the protocols of a sweep are not measured or judged alike.
 
 use seedbed_contract::Metric;
-use seedbed_contract::leadership::{Leadership, by_roles};
+use seedbed_contract::leadership::by_roles;
 use seedbed_contract::ordered::{OrderedMap, OrderedSet};
 use seedbed_reports::About;
 use seedbed_reports::answer::ranked_formulas;
@@ -328,8 +328,8 @@ fn metric_definition_warnings(
             }
             continue;
         }
-        // The same holds for this one, which `kv` defines in a way of its own.
-        if definitions.contains(&&Leadership::ELECTION) && !compared.is_empty() && !compared.contains(name) {
+        // Other definitions mislead nobody either, if the experiment compares other metrics.
+        if !compared.is_empty() && !compared.contains(name) {
             continue;
         }
         let describe = |metric: &&Metric| {

@@ -129,7 +129,10 @@ const OF_FILES: [Rule; 5] = [
     (
         |it| {
             let network = &it.scenario.network;
-            network.uplink.is_some() && network.downlink.is_none() && it.scenario.class.is_empty()
+            it.is_about("download_latency_ms")
+                && network.uplink.is_some()
+                && network.downlink.is_none()
+                && it.scenario.class.is_empty()
         },
         "A download comes from several holders at once, and so may exceed `network.uplink`. To limit it, write `network.downlink`, too.",
     ),
@@ -141,7 +144,10 @@ const OF_FILES: [Rule; 5] = [
                     && fault.lasts.is_none()
                     && first_time(fault).is_some_and(|at| at < end && at + REPAIR_AFTER >= end)
             };
-            it.param("repair_after").is_none() && it.scenario.run.heal.is_zero() && it.faults().any(is_late)
+            it.is_about("repair")
+                && it.param("repair_after").is_none()
+                && it.scenario.run.heal.is_zero()
+                && it.faults().any(is_late)
         },
         "The run ends before the copies of a lost node are replaced, which begins after 60 s. To see the repair, raise `run.duration`, or \
          lower `params.repair_after`.",

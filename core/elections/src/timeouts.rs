@@ -3,7 +3,7 @@
 use seedbed_contract::hardware::{Fitting, Hardware, ModelRemarks};
 use seedbed_contract::{Duration, NodeId};
 
-/// The round trips between so many nodes stand for all.
+/// The round trips between the first N nodes stand for all.
 const SAMPLED_NODES: u32 = 32;
 
 /// Gives `note` if the mean round trip does not fit into the timeout with this key, unless the scenario has chosen that timeout.

@@ -96,7 +96,7 @@ impl PlannedRuns {
     }
 }
 
-/// For each task, the most tasks that run one after the other until it has ended: by their dependencies, or because they share a core.
+/// For each task, the length of the longest chain of tasks that ends with it: by dependencies, or by sharing a core.
 fn steps_until_end(graph: &TaskGraph, order: &[usize], bookings: &[Booking]) -> Vec<u64> {
     let mut steps = vec![0; bookings.len()];
     let mut on_core: OrderedMap<(usize, usize), u64> = OrderedMap::new();

@@ -92,13 +92,14 @@ fn other_formats_are_read_as_published() {
     }
 }
 
-/// Counted apart with awk: 3,170 lines of a job, of which 3,145 tell the run time.
+/// Counted apart with awk: 3,170 lines of a job, of which 3,145 tell the run time. Only those are load, with the
+/// processors that they held.
 #[test]
 #[ignore = "needs public data, in the folder that SEEDBED_TEST_DATA names"]
 fn a_log_is_read_as_published() {
     let bytes = shared("swf/hpc2n-excerpt.swf.xz");
     let arrivals = import::swf(&text(bytes)).unwrap();
-    assert_eq!(arrivals.len(), 3_170);
+    assert_eq!(arrivals.len(), 3_145);
     let first = Arrival {
         job: 1,
         submit: Duration::ZERO,
@@ -112,8 +113,10 @@ fn a_log_is_read_as_published() {
     let runs: Vec<u64> = arrivals.iter().filter_map(|job| Some(job.run?.as_nanos())).collect();
     assert_eq!((runs.len(), runs.iter().sum()), (3_145, 31_853_357_u64 * 1_000_000_000));
     let processors: u64 = arrivals.iter().filter_map(|job| job.processors).map(u64::from).sum();
-    assert_eq!(processors, 62_836);
+    assert_eq!(processors, 63_578);
+    let core_seconds = |job: &Arrival| job.run.unwrap().as_secs_f64() * f64::from(job.processors.unwrap());
+    assert_eq!(arrivals.iter().map(core_seconds).sum::<f64>(), 503_655_194.0);
     let memory: Vec<u64> = arrivals.iter().filter_map(|job| Some(job.memory?.0)).collect();
-    assert_eq!((memory.len(), memory.iter().sum()), (1_049, 183_246_848_u64 * 1_024));
+    assert_eq!((memory.len(), memory.iter().sum()), (1_039, 179_982_336_u64 * 1_024));
     assert_eq!(arrivals.last().map(|job| job.submit), Some(Duration::from_secs(4_950_011)));
 }

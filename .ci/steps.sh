@@ -1,9 +1,12 @@
 # shellcheck shell=bash
 # The steps of .ci/run, in their order. Each begins with what it needs, so that it can run alone. Any command that fails ends the run.
 
-background_step layers "which crates depend on which, and that builds can share them"
+background_step layers "which crates depend on which, that builds can share them, and that lock files are current"
 step_layers() {
-    local crate selection
+    local crate selection file
+    for file in Cargo.lock examples/*/Cargo.lock; do
+        cargo tree --locked --depth 0 --manifest-path "${file%.lock}.toml" >/dev/null
+    done
     for crate in sort settings history contract sim reports runner framework library isolate tokio tracer maelstrom transport real; do
         forbid '^seedbed(-core|-system|-scenarios| )' "seedbed-$crate depends on a protocol" \
             -p "seedbed-$crate" --edges no-dev --target all
@@ -253,7 +256,11 @@ step_scenarios() {
         fi
     done
     # Each of these takes one core, so two run at a time.
-    printf '%s\0' "${debug_runs[@]}" | PATH=$target/debug:$PATH xargs -0 -n 3 -P 2 seedbed run "${options[@]}" --jobs 1 >/dev/null
+    printf '%s\0' "${debug_runs[@]}" | PATH=$target/debug:$PATH xargs -0 -n 3 -P 2 seedbed run "${options[@]}" --jobs 1 \
+        2>&1 | tee "$scratch/printed" | sed -n '/^error/,+5p'
+    if grep '^warning:' "$scratch/printed"; then
+        fail "a built-in scenario has given a warning"
+    fi
     for name in "${compared[@]}"; do
         diff -r -q -x run.json "$scratch/release/$name" "$scratch/debug/$name"
     done

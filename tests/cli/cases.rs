@@ -57,6 +57,21 @@ fn a_check_that_the_file_asks_for_is_not_judged_without_a_case() {
 }
 
 #[test]
+fn not_violated_accepts_unjudged_runs_but_no_violation_and_no_check_that_is_never_judged() {
+    let fixture = Fixture::new("not-violated");
+    let durability = "run files-durability --quick --no-report --out out";
+    let said = printed(&fixture, 0, durability);
+    assert!(said.contains("?  no-file-lost") && !said.contains("warning"), "{said}");
+    let said = printed(&fixture, 0, &format!("{durability}-holds --set check.0.expect=holds"));
+    assert!(said.contains("warning: the check `no-file-lost` was not judged"), "{said}");
+
+    for check in ["check = 'no-two-leases'", "metric = 'sent < 1'"] {
+        fixture.write("a.toml", format!("{RAFT}check = [{{ {check}, expect = 'not-violated' }}]"));
+        printed(&fixture, 1, RUN);
+    }
+}
+
+#[test]
 fn always_beside_eventually_is_refused_except_in_a_stored_scenario() {
     let fixture = Fixture::new("always-eventually");
     let both = format!("{RAFT}check = [{{ always = 'one-leader', eventually = 'one-leader' }}]\n");

@@ -155,9 +155,10 @@ run.duration = "20s"
 network.latency = "1s"
 workload = { kind = "poisson", every = "25ms", command = { field = "register", fields = 1, documents = 1, puts = 0.0, updates = 0.5 } }
 "#;
-    // The latest write is of either replica.
+    // In the first of the 20 s, no write is acknowledged: each replica waits for the other's clock. Later, the latest write is of
+    // either replica.
     let [stale, older] = means("older", scenario, ["stale_reads", "older_reads"]);
-    assert!(stale > 0.9 && is_near(older, 0.5, 0.15), "{stale} {older}");
+    assert!(is_near(stale, 0.95, 0.02) && is_near(older, 0.95 / 2.0, 0.1), "{stale} {older}");
 }
 
 #[test]

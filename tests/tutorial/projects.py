@@ -42,6 +42,10 @@ def follow(kind, folder, written_by):
         done = subprocess.run(command, shell=True, cwd=folder / "mine", capture_output=True, text=True)
         if done.returncode != has_planted_bug(kind, command):
             sys.exit(f"{done.stdout}{done.stderr}\nthe command has ended with {done.returncode}")
+        # An earlier release's scenario may get advice.
+        is_experiment = " run " in command and not written_by
+        if is_experiment and any(line.startswith("warning:") for line in (done.stdout + done.stderr).splitlines()):
+            sys.exit(f"{done.stdout}{done.stderr}\nthe template's scenario has given a warning")
 
 
 def main():

@@ -190,13 +190,15 @@ fn verdict_row<'v>(
 }
 
 /// The checks that a run could not judge, and those that `[[check]]` requests at a point where no run exercises them. A check that only
-/// some seeds exercise needs no warning.
+/// some seeds exercise needs no warning, and neither does one with `expect = "not-violated"`.
 fn checks_to_warn_of<'e>(experiment: &'e Experiment, runs: &[FinishedRun]) -> OrderedSet<&'e str> {
     let no_case = CheckList::of(experiment, NOT_EXERCISED);
     let mut labels = OrderedSet::new();
     for of_point in runs.chunk_by(|one, next| one.run.point == next.run.point) {
         let checks = &experiment.points[of_point[0].run.point as usize].checks;
-        for (rule, check) in checks.iter().enumerate().filter(|(_, check)| check.role.is_some()) {
+        for (rule, check) in
+            checks.iter().enumerate().filter(|(_, check)| check.role.is_some() && !check.expects_gaps)
+        {
             let mut unjudged = of_point.iter().filter(|run| run.held[rule].is_none());
             let is_never_judged = unjudged.clone().count() == of_point.len();
             if (check.is_written() && is_never_judged)

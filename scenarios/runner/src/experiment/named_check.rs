@@ -16,6 +16,8 @@ pub(crate) struct NamedCheck {
     pub(crate) about: String,
     /// `None` if it is not meant for this point.
     pub(crate) role: Option<CheckRole>,
+    /// Whether the scenario expects that some runs cannot judge it.
+    pub(crate) expects_gaps: bool,
 }
 
 impl NamedCheck {
@@ -40,18 +42,29 @@ pub(crate) fn named(
             known.iter().find(|check| check.name == name).map_or_else(String::new, |check| check.about.into())
         }
     };
-    let plain =
-        |rule: &Rule, role| NamedCheck { index: None, label: rule.to_string(), about: about(rule), role };
+    let plain = |rule: &Rule, role| NamedCheck {
+        index: None,
+        label: rule.to_string(),
+        about: about(rule),
+        role,
+        expects_gaps: false,
+    };
     let rules = ready.rules();
     let mut written =
         written(scenario).filter(|(_, check)| check.rule().is_some_and(|rule| !scenario.leaves_out(&rule)));
     let of_rule = |(place, rule): (usize, &Rule)| match written.next() {
         Some((index, check)) if check.is_at(labels) => {
             let role = match check.expect {
-                Expect::Holds => CheckRole::Named,
+                Expect::Holds | Expect::NotViolated => CheckRole::Named,
                 Expect::Violated => CheckRole::Expected,
             };
-            NamedCheck { index: Some(index), label: check.label(), about: about(rule), role: Some(role) }
+            NamedCheck {
+                index: Some(index),
+                label: check.label(),
+                about: about(rule),
+                role: Some(role),
+                expects_gaps: check.expect == Expect::NotViolated,
+            }
         }
         None if place < ready.named_rules() => plain(rule, Some(CheckRole::Named)),
         _ => plain(rule, None),

@@ -41,7 +41,8 @@ impl Scope {
     /// `checks` are those of the file that apply to the point.
     pub(super) fn of(point: &Point, checks: &[Check]) -> Self {
         let is_required = |rule: &&Rule| {
-            let is_it = |check: &Check| check.expect == Expect::Holds && check.rule().as_ref() == Some(*rule);
+            let is_it =
+                |check: &Check| check.expect != Expect::Violated && check.rule().as_ref() == Some(*rule);
             point.scenario.strict && point.scenario.check.is_empty() || checks.iter().any(is_it)
         };
         let named = point.ready.rules().iter().take(point.ready.named_rules());

@@ -33,7 +33,7 @@ settings! {
         pub protocol: Vec<Spanned<String>> = Vec::new();
         /// The points of the sweep at which the check applies, by their labels. Default: all.
         pub only: BTreeMap<String, Spanned<String>> = BTreeMap::new();
-        /// Whether the check must hold in every run, or be violated in at least one.
+        /// Whether the check must hold in every run, hold in every run that can judge it, or be violated in at least one.
         pub expect: Expect = Expect::Holds;
         /// With `eventually`: whether the condition must also stay true, from `within` to the end of the run. The default of
         /// `within` is then half of `run.heal`.
@@ -61,6 +61,9 @@ choice! {
     pub enum Expect {
         /// The check must hold in every run.
         Holds,
+        /// No run may violate the check, and at least one must judge it. The faults are meant to exceed what the protocol tolerates,
+        /// so the runs that cannot judge it give no warning.
+        NotViolated,
         /// At least one run must violate the check: a known flaw that must be found.
         Violated,
     }

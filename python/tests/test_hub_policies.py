@@ -13,7 +13,6 @@ pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")  # the tests read
 SCENARIO = """
 protocol = "tasks"
 cluster.nodes = 9
-policy.trust = "credibility"
 run = { duration = "16s", seeds = 2 }
 network.latency = { distribution = "uniform", from = "1ms", to = "5ms" }
 fault = [
@@ -23,6 +22,7 @@ fault = [
 
 [params]
 replicas = 3
+validation = "credibility"
 log.checkpoint = "4KiB"
 heartbeat = "1s"
 silence = "3s"
@@ -41,8 +41,6 @@ cores_to = 2
 work = { distribution = "exponential", mean = "400ms" }
 workflow = { shape = "layers", layers = 2, width = 3, data = "10MB" }
 """
-# The state of some copies has another size than the original's, which would move checkpoints. Here, hubs recover from their logs alone.
-WITHOUT_CHECKPOINTS = SCENARIO.replace('log.checkpoint = "4KiB"', "")
 
 
 def run(**options):
@@ -82,9 +80,6 @@ def test_a_copy_gives_the_metrics_of_the_built_in_policy_and_the_example_of_the_
     folder.write("mine.py", example_of_the_manual(kind))
 
     original, copied, other = metrics_by_policy(folder, kind, [built_in, copy, "mine.py:Mine"])
-    if kind == "trust":
-        assert all(float(run["validated"]) >= 10 for run in copied)
-        original, copied = metrics_by_policy(folder, kind, [built_in, copy], WITHOUT_CHECKPOINTS)
     assert copied == original
     assert [run["utilisation"] for run in other] != [run["utilisation"] for run in original]
     assert all(float(run["validated"]) >= 10 for run in original + other)
@@ -94,7 +89,8 @@ def test_a_copy_gives_the_metrics_of_the_built_in_policy_and_the_example_of_the_
 def test_a_copy_of_min_min_gives_the_same_metrics_and_the_example_of_the_manual_others(folder, workload):
     folder.write("min_min.py", (REPOSITORY / "examples/policies/min_min.py").read_text())
     folder.write("mine.py", example_of_the_manual("batch"))
-    scenario = WITHOUT_CHECKPOINTS
+    # The state of the copy has another size, which would move checkpoints. So hubs recover from their logs alone.
+    scenario = SCENARIO.replace('log.checkpoint = "4KiB"', "")
     if workload == "single tasks":
         scenario = scenario.partition("workflow =")[0].replace('every = "1s"', 'every = "200ms"')
     original, copied, other = metrics_by_policy(folder, "batch", ["min-min", "min_min.py:MinMin", "mine.py:Mine"], scenario)
@@ -180,7 +176,7 @@ def test_likely_mistakes_are_reported_and_a_tiny_wait_is_legal(folder):
                 return workers[0] if cx.now > task.submitted else policy.Wait(1e-16)
     """
     folder.write("mine.py", source)
-    folder.write("mine.toml", f'policy.queue = "mine.py:Mine"\npolicy.node = "mine.py:Mine"\n{SCENARIO}')
+    folder.write("mine.toml", f'policy = {{ queue = "mine.py:Mine", node = "mine.py:Mine" }}\n{SCENARIO}')
     results = run(seeds=1, set={"run.duration": "5s"})
     assert results.rows("violations") == []
     for advice in ["is_dynamic", "nine decimals"]:

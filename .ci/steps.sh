@@ -256,11 +256,14 @@ step_scenarios() {
         fi
     done
     # Each of these takes one core, so two run at a time.
-    printf '%s\0' "${debug_runs[@]}" | PATH=$target/debug:$PATH xargs -0 -n 3 -P 2 seedbed run "${options[@]}" --jobs 1 \
-        2>&1 | tee "$scratch/printed" | sed -n '/^error/,+5p'
+    local run_each=(env PATH="$target/debug:$PATH" xargs -0 -n 3 -P 2 seedbed run "${options[@]}" --jobs 1)
+    local library_words=$((3 * ${#library[@]}))
+    printf '%s\0' "${debug_runs[@]:0:library_words}" | "${run_each[@]}" 2>&1 | tee "$scratch/printed" | sed -n '/^error/,+5p'
     if grep '^warning:' "$scratch/printed"; then
         fail "a built-in scenario has given a warning"
     fi
+    # The golden scenarios set keys without effect on purpose, and so may warn.
+    printf '%s\0' "${debug_runs[@]:library_words}" | "${run_each[@]}" >/dev/null
     for name in "${compared[@]}"; do
         diff -r -q -x run.json "$scratch/release/$name" "$scratch/debug/$name"
     done

@@ -62,7 +62,8 @@ def test_a_check_that_the_clocks_could_decide_is_not_judged(lab, connect):
     checks = "".join(
         f'[[check]]\nname = "{name}"\nmetric = "first_leader_ms < {ms}"\n' for name, ms in [("near", 2450), ("far", 5000)]
     )
-    lab.run(scenario("raft", 1, params + checks, duration="6s", heal="0s"))
+    # A written check that no run has judged fails the experiment.
+    lab.run(scenario("raft", 1, params + checks, duration="6s", heal="0s"), code=1)
     verdicts = (lab.folder / "real/run_verdicts.csv").read_text().splitlines()
     assert (
         [line for line in verdicts if "within their uncertainty" in line] == [line for line in verdicts if "near" in line] != []

@@ -10,6 +10,7 @@ from seedbed import policy
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")  # the tests read them from the results
 
 # Small checkpoints and crashes send each policy through snapshots, replays and failovers.
+# A custom trust policy replaces `policy.trust`, but keeps `validation`. Another value there moves the checkpoints of the copy.
 SCENARIO = """
 protocol = "tasks"
 cluster.nodes = 9

@@ -1,4 +1,4 @@
-//! Commands on a machine with low limits, and under `nohup`.
+//! Commands on a machine with low limits or a slow start, and under `nohup`.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -135,4 +135,14 @@ fn a_cluster_under_nohup_outlives_a_hangup() {
     within("its next life", || fixture.status(0).filter(|status| status["life"] == 1));
     signal(&fixture, up, Signal::TERM);
     assert_eq!(fixture.end(up), Some(0), "{}", fixture.read("shown"));
+}
+
+#[test]
+fn the_first_commands_of_a_run_find_their_nodes() {
+    let mut fixture = Fixture::new("first-commands");
+    let workload = "workload = { kind = 'poisson', every = '5ms', stop = '100ms' }";
+    let run = "run = { seeds = 1, duration = '1s' }";
+    fixture.write("many.toml", &format!("protocol = 'documents'\ncluster.nodes = 8\n{run}\n{workload}\n"));
+    let shown = run_after(&mut fixture, "true", RUN_MANY, 0);
+    assert!(!shown.contains("commands failed") && !shown.contains("had no effect"), "{shown}");
 }

@@ -137,16 +137,32 @@ impl<P: Subject> Cluster<P> {
 
     /// How long the run has lasted, by the machine's clock.
     pub(super) fn elapsed(&self) -> Time {
-        self.time(Instant::now())
+        self.lives.clock.time_of(Instant::now())
     }
 
-    fn time(&self, at: Instant) -> Time {
-        Time(at.saturating_duration_since(self.lives.began).as_nanos() as u64)
+    /// Whether the life of a node was begun, but the node cannot take commands yet.
+    pub(super) fn has_starting_node(&self) -> bool {
+        self.members.iter().any(|member| match member.phase {
+            Phase::Starting { .. } => true,
+            Phase::Up { .. } => member.state.is_none(),
+            Phase::Late { .. } | Phase::Down | Phase::Waiting | Phase::Ending => false,
+        })
+    }
+
+    /// Starts the run's clock, which has stood at zero for `waited`.
+    pub(super) fn start_clock(&mut self, waited: Span) {
+        self.lives.clock.start();
+        // The stalls of the time zero last their whole time from now.
+        for node in (0..self.members.len() as u32).map(NodeId) {
+            if let Some(until) = self.members[node.0 as usize].stalled_until {
+                self.at_disk(node, |member| member.stalled_until = until.checked_add(waited));
+            }
+        }
     }
 
     /// Something happened then: the run's clock stands there now, unless it has gone further.
     pub(super) fn advance(&mut self, at: Instant) {
-        self.now = self.now.max(self.time(at));
+        self.now = self.now.max(self.lives.clock.time_of(at));
     }
 
     pub(super) fn schedule(&mut self, at: Time, due: Due<P>) {

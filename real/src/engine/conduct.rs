@@ -38,6 +38,7 @@ use super::lag::Lag;
 use super::life::{BeginError, Disk, Lives, is_damage, table};
 use super::links::Links;
 use super::machine::{FileBudget, OnFailure};
+use super::run_clock::RunClock;
 use super::streams::Streams;
 use super::watcher::{ObservedEvent, Step};
 use super::wire::Shape;
@@ -161,6 +162,9 @@ fn runtime(panics: PanicPlaces) -> std::io::Result<tokio::runtime::Runtime> {
         .build()
 }
 
+/// How long the nodes of the time zero may take to open their stores and to connect.
+const FIRST_START_MAX: Span = Span::from_secs(120);
+
 /// How long the threads of a run that is over may take to end.
 const SHUTDOWN: Span = Span::from_secs(5);
 
@@ -209,7 +213,8 @@ impl<'a, P: Subject> RealRun<'a, P> {
             initial_log,
             keys: keys.clone(),
             key,
-            began: Instant::now(),
+            clock: RunClock::default(),
+            unconnected: tokio::sync::watch::Sender::new(0),
             network: SimulatedNetwork::new(network, shapes),
             hints: plan.setup.hints,
             links,
@@ -312,7 +317,6 @@ impl<'a, P: Subject> RealRun<'a, P> {
     fn start(&mut self) {
         let setup = &self.prepared.plan.setup;
         let roll = self.cluster.lives.keys.roll(Purpose::Layout).clone();
-        self.cluster.lives.began = Instant::now();
         for node in 0..setup.nodes {
             let delay =
                 setup.start.as_ref().map_or(0, |distribution| distribution.draw(roll.at(u64::from(node), 1)));
@@ -320,6 +324,25 @@ impl<'a, P: Subject> RealRun<'a, P> {
         }
         while self.faults.next() == Time::ZERO {
             self.strike();
+        }
+        let waiting_since = Instant::now();
+        self.connect_first_nodes(waiting_since + FIRST_START_MAX);
+        self.cluster.start_clock(waiting_since.elapsed());
+    }
+
+    /// Starts the nodes of the time zero, and waits until they are connected. In a simulation, that takes no time. So the clock stands
+    /// still meanwhile: otherwise, the first commands would find no node, and the wait would count in the figures.
+    fn connect_first_nodes(&mut self, deadline: Instant) {
+        while self.cluster.next() == Time::ZERO {
+            self.do_next_of_agenda();
+        }
+        while self.cluster.has_starting_node() && self.failure.is_none() {
+            let left = deadline.checked_duration_since(Instant::now());
+            match left.and_then(|left| self.news.recv_timeout(left).ok()) {
+                Some(news) => self.take(news),
+                None => self
+                    .fail(RunGuarantee::Machine, format!("a node did not start within {FIRST_START_MAX:?}")),
+            }
         }
     }
 
@@ -379,12 +402,16 @@ impl<'a, P: Subject> RealRun<'a, P> {
         } else if clients <= now {
             self.observer.let_clients_act(&self.prepared.loads, &mut self.cluster);
         } else {
-            match self.cluster.pop() {
-                Some(Due::Start(node)) => self.cluster.start(node, &mut self.observer),
-                Some(Due::Restart(node)) => self.cluster.begin_life(node),
-                Some(Due::Command { node, id, command }) => self.command(node, id, command),
-                None => {}
-            }
+            self.do_next_of_agenda();
+        }
+    }
+
+    fn do_next_of_agenda(&mut self) {
+        match self.cluster.pop() {
+            Some(Due::Start(node)) => self.cluster.start(node, &mut self.observer),
+            Some(Due::Restart(node)) => self.cluster.begin_life(node),
+            Some(Due::Command { node, id, command }) => self.command(node, id, command),
+            None => {}
         }
     }
 
@@ -466,7 +493,7 @@ impl<'a, P: Subject> RealRun<'a, P> {
         let Step { state, clock, is_message, command, blobs, told } = step;
         self.cluster.delivered += u64::from(is_message);
         self.tell(node, command.into_iter().collect());
-        let now = Time(at.saturating_duration_since(self.cluster.lives.began).as_nanos() as u64);
+        let now = self.cluster.lives.clock.time_of(at);
         let member = &mut self.cluster.members[node.0 as usize];
         (member.state, member.clock) = (Some(state), (clock, now));
         blobs.into_iter().for_each(|change| member.disk_view.apply(change));

@@ -13,6 +13,7 @@ use seedbed_sim::Drop;
 use seedbed_sim::network::{self, Network, Traffic};
 use seedbed_transport::link::fault_injection::{Fate, FaultPolicy, Passage};
 
+use super::run_clock::RunClock;
 use super::wire::Shapes;
 
 /// The simulated network between all nodes of a run. Clones share it.
@@ -75,11 +76,11 @@ impl SimulatedNetwork {
         &self,
         me: NodeId,
         keys: &Keys,
-        began: Instant,
+        clock: RunClock,
         hints: Option<Duration>,
     ) -> SimulatedFaults {
         let hints = hints.map(|after| Span::from_nanos(after.as_nanos()));
-        SimulatedFaults { network: self.clone(), me, keys: keys.clone(), began, hints }
+        SimulatedFaults { network: self.clone(), me, keys: keys.clone(), clock, hints }
     }
 }
 
@@ -89,7 +90,7 @@ pub(super) struct SimulatedFaults {
     network: SimulatedNetwork,
     pub(super) me: NodeId,
     keys: Keys,
-    began: Instant,
+    clock: RunClock,
     hints: Option<Span>,
 }
 
@@ -106,7 +107,7 @@ impl SimulatedFaults {
             to,
             life: life.0 as u16,
             ordinal,
-            at: at.saturating_duration_since(self.began).as_nanos() as u64,
+            at: self.clock.time_of(at).0,
             lane,
             // It must not wait for the bandwidth twice.
             size: if wire.bandwidth.is_some() { 0 } else { size as u64 },
@@ -201,9 +202,9 @@ mod tests {
         let distribution = Distribution::uniform(Duration::from_millis(1), Duration::from_millis(9)).unwrap();
         let part = u64::MAX / 10;
         let link = Link { loss: part, duplicate: part, corrupt: part, ..Link::new(distribution) };
-        let (network, keys, began) = (Network::uniform(link), Keys::from_seed(7), Instant::now());
+        let (network, keys) = (Network::uniform(link), Keys::from_seed(7));
         let shared = SimulatedNetwork::new(network.clone(), Shapes::new());
-        let mut policy = shared.faults(NodeId(2), &keys, began, None);
+        let mut policy = shared.faults(NodeId(2), &keys, RunClock::default(), None);
         let fates: Vec<_> = (0..2000)
             .map(|ordinal| {
                 assert!(policy.decide(NodeId(2), message(ordinal)));
@@ -222,7 +223,7 @@ mod tests {
         let latency = Distribution::constant(Duration::from_millis(100)).unwrap();
         let network = Network::uniform(Link { bandwidth: Some(1_000_000), ..Link::new(latency) });
         let network = SimulatedNetwork::new(network.clone(), Shape::of_all(&network, 2));
-        let mut policy = network.faults(NodeId(0), &Keys::from_seed(1), Instant::now(), None);
+        let mut policy = network.faults(NodeId(0), &Keys::from_seed(1), RunClock::default(), None);
         let set = |node| std::iter::once(NodeId(node)).collect();
         network.with(|network| network.disturb(9, set(1), set(0), network::Disturbance::Cut));
         assert!(!policy.decide(NodeId(0), message(0)));
@@ -235,7 +236,7 @@ mod tests {
     #[test]
     fn what_is_cut_while_it_is_under_way_does_not_come() {
         let network = SimulatedNetwork::new(Network::default(), Shapes::new());
-        let mut policy = network.faults(NodeId(0), &Keys::from_seed(1), Instant::now(), None);
+        let mut policy = network.faults(NodeId(0), &Keys::from_seed(1), RunClock::default(), None);
         let set = |node| std::iter::once(NodeId(node)).collect();
         assert!(policy.passes(NodeId(1)));
         network.with(|network| network.disturb(9, set(1), set(0), network::Disturbance::Cut));

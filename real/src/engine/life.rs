@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
-use std::time::{Duration as Span, Instant};
+use std::time::Duration as Span;
 
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{Duration, Keys, Life, NodeId, Occasion, Purpose, Subject, Tag};
@@ -21,6 +21,7 @@ use seedbed_transport::store::pack::Pack;
 use seedbed_transport::store::{OpenedStore, Store, StoreError};
 use seedbed_transport::task;
 use tokio::runtime::Runtime;
+use tokio::sync::watch;
 
 use super::blobs::with_listing;
 use super::conduct::{Event, NodeEvent};
@@ -28,6 +29,7 @@ use super::fault_policy::{SimulatedFaults, SimulatedNetwork};
 use super::links::Links;
 use super::machine::{OnFailure, WatchedStore};
 use super::pause::PauseFlag;
+use super::run_clock::RunClock;
 use super::sending::SendingLink;
 use super::watcher::Watcher;
 
@@ -44,7 +46,9 @@ pub(super) struct Lives<P: Subject> {
     pub(super) keys: Keys,
     /// What the keys of this run are made from.
     pub(super) key: [u8; 32],
-    pub(super) began: Instant,
+    pub(super) clock: RunClock,
+    /// How many nodes of the time zero are not connected yet.
+    pub(super) unconnected: watch::Sender<u32>,
     pub(super) network: SimulatedNetwork,
     pub(super) hints: Option<Duration>,
     pub(super) links: Arc<Links>,
@@ -78,7 +82,7 @@ impl<P: Subject> Lives<P> {
         pause: PauseFlag,
     ) {
         let (store, links, news) = (self.store(node), self.links.clone(), self.news.clone());
-        let policy = self.network.faults(node, &self.keys, self.began, self.hints);
+        let policy = self.network.faults(node, &self.keys, self.clock.clone(), self.hints);
         let jobs_max = (node.0 as usize).checked_rem(self.cores.len()).map_or(1, |nth| self.cores[nth]);
         let setup = Setup {
             limits: Limits { jobs_max, ..self.limits.clone() },
@@ -98,6 +102,10 @@ impl<P: Subject> Lives<P> {
         let initial_log = self.initial_log.clone();
         let limits = setup.limits.clone();
         let on_failure = self.on_failure.clone();
+        let unconnected = (!self.clock.is_started()).then(|| self.unconnected.clone());
+        if let Some(unconnected) = &unconnected {
+            unconnected.send_modify(|count| *count += 1);
+        }
         let foundation = Foundation {
             store,
             packs_blobs: self.packs_blobs,
@@ -110,6 +118,7 @@ impl<P: Subject> Lives<P> {
             limits,
             policy,
             peers,
+            unconnected,
         };
         let (network, record) = (self.network.clone(), self.record.clone());
         let start_record =
@@ -153,6 +162,8 @@ struct Foundation {
     limits: Limits,
     policy: SimulatedFaults,
     peers: BTreeSet<NodeId>,
+    /// [`Lives::unconnected`], if the node starts at the time zero.
+    unconnected: Option<watch::Sender<u32>>,
 }
 
 /// Why a life did not begin.
@@ -186,6 +197,7 @@ impl Foundation {
             limits,
             policy,
             peers,
+            unconnected,
         } = self;
         let machine = |error: std::io::Error| BeginError::Machine(error.to_string());
         let opened = tokio::task::spawn_blocking(move || open_store(&store, &initial_log, packs_blobs)).await;
@@ -199,6 +211,11 @@ impl Foundation {
         let mut link = FaultyLink::new(link, policy, Cuts::default()).map_err(machine)?;
         // Whoever cannot be reached then may never be.
         let _ = tokio::time::timeout(MEETING, link.meet(peers)).await;
+        if let Some(unconnected) = unconnected {
+            // The first nodes start together. Otherwise, the timers of some would run while the run's clock stands still.
+            unconnected.send_modify(|count| *count -= 1);
+            unconnected.subscribe().wait_for(|count| *count == 0).await.expect("this task holds a sender");
+        }
         Ok((link, opened, faults))
     }
 }

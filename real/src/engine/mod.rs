@@ -15,6 +15,7 @@ mod life;
 mod links;
 mod machine;
 mod pause;
+mod run_clock;
 mod sending;
 pub(crate) mod streams;
 mod timers;

@@ -175,9 +175,20 @@ fault = [
 check = [{ eventually = "one-leader", stays = true }]
 "#;
 
+/// The acknowledgements of node 4 keep arriving for 2 s after it has failed.
+const DOWN_WITH_LATE_ACKS: &str = r#"
+protocol = "ring"
+run = { duration = "1200ms", heal = "10s", seeds = 1, dice = "staggered", leave_down = "2+4" }
+network.latency = "1ms"
+fault = [{ kind = "slow", from = "3+4", to = "3", both = false, by = "2s", at = "100ms" }]
+check = [{ eventually = "one-leader", stays = true }]
+"#;
+
 #[test]
 fn a_ring_skips_a_successor_that_was_slow_before_it_failed() {
-    Fixture::new("claims-ring").write("ring.toml", SLOW_THEN_DOWN).run("ring.toml", "out", &[]);
+    for scenario in [SLOW_THEN_DOWN, DOWN_WITH_LATE_ACKS] {
+        Fixture::new("claims-ring").write("ring.toml", scenario).run("ring.toml", "out", &[]);
+    }
 }
 
 /// Node 2 becomes the only voter, gives node 4 a vote, and loses its disk. The former voters know nothing of node 4.

@@ -325,12 +325,12 @@ impl Ring {
     fn hop_timeout(&self, to: NodeId, silence: Duration) -> Duration {
         let Parameters { hop_timeout, election_timeout, attempts, .. } = self.config.parameters;
         // A new tour replaces the hop of the one before, and counts its attempts anew. If a successor that was once slow kept
-        // its long timeout after it has failed, no tour would live long enough to skip it.
-        if silence.as_nanos() > election_timeout.as_nanos().saturating_mul(attempts.into()) {
-            return hop_timeout;
-        }
+        // its long timeout after it has failed, no tour would live long enough to skip it. So long waits end when its silence
+        // reaches the time of all attempts.
+        let silence_max = election_timeout.as_nanos().saturating_mul(attempts.into());
+        let left = silence_max.saturating_sub(silence.as_nanos());
         let last = self.round_trips.get(&to).map_or(0, |round_trip| round_trip.as_nanos());
-        Duration::from_nanos(last.saturating_add(last / 2)).min(election_timeout).max(hop_timeout)
+        Duration::from_nanos(last.saturating_add(last / 2).min(left)).min(election_timeout).max(hop_timeout)
     }
 
     /// Handles an acknowledgement, in time or late: the token has arrived.

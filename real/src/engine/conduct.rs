@@ -328,6 +328,9 @@ impl<'a, P: Subject> RealRun<'a, P> {
         let waiting_since = Instant::now();
         self.connect_first_nodes(waiting_since + FIRST_START_MAX);
         self.cluster.start_clock(waiting_since.elapsed());
+        // A slow start is in no figure, so it is no overload.
+        self.lag.restart();
+        self.cluster.lives.links.forget_slow_handshakes();
     }
 
     /// Starts the nodes of the time zero, and waits until they are connected. In a simulation, that takes no time. So the clock stands

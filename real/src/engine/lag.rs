@@ -41,6 +41,11 @@ impl Lag {
         lag
     }
 
+    /// Forgets all measurements so far.
+    pub(super) fn restart(&self) {
+        *self.samples() = Samples::new(Instant::now());
+    }
+
     /// Notes how long an event has waited for the probe. Faults and clients wait as long. Events come in bursts, so they would
     /// distort the mean.
     pub(super) fn note_backlog(&self, waited: Span) {

@@ -9,10 +9,11 @@ use std::time::Duration as Span;
 
 use seedbed_contract::policy::Policies;
 use seedbed_contract::{Duration, Keys, Life, NodeId, Occasion, Purpose, Subject, Tag};
+use seedbed_runner::common::panics::caught;
 use seedbed_sim::distribution::Distribution;
 use seedbed_transport::Limits;
 use seedbed_transport::clock::Skew;
-use seedbed_transport::host::{self, JobRunner, Setup};
+use seedbed_transport::host::{self, ExitReason, JobRunner, Setup};
 use seedbed_transport::link::fault_injection::{Cuts, FaultyLink};
 use seedbed_transport::recording::{About, Recorder};
 use seedbed_transport::store::faulty::{Faults, FaultyStore, Settings};
@@ -139,7 +140,11 @@ impl<P: Subject> Lives<P> {
                 Ok(recorder) => (Watcher::new(node, life, news.clone(), network), recorder),
                 Err(error) => return tell(life, Event::NotBegun(BeginError::Machine(error.to_string()))),
             };
-            let handle = host::start(setup, link, opened, watch);
+            // This runs the user's code, such as the constructor of a policy.
+            let handle = match caught(|| host::start(setup, link, opened, watch)) {
+                Ok(handle) => handle,
+                Err(message) => return tell(life, Event::Ended(ExitReason::Panicked(message))),
+            };
             tell(life, Event::Begun(handle.clone(), faults));
             let end = handle.ended().await;
             tell(life, Event::Ended(end));
@@ -209,12 +214,15 @@ impl Foundation {
         let link = links.join(node, opened.life, &limits).map_err(machine)?;
         let link = SendingLink { link, faults: policy.clone() };
         let mut link = FaultyLink::new(link, policy, Cuts::default()).map_err(machine)?;
-        // Whoever cannot be reached then may never be.
-        let _ = tokio::time::timeout(MEETING, link.meet(peers)).await;
         if let Some(unconnected) = unconnected {
+            // No fault strikes while the run's clock stands still, so each peer will come. The conductor limits the wait.
+            link.meet(peers).await;
             // The first nodes start together. Otherwise, the timers of some would run while the run's clock stands still.
             unconnected.send_modify(|count| *count -= 1);
             unconnected.subscribe().wait_for(|count| *count == 0).await.expect("this task holds a sender");
+        } else {
+            // Whoever cannot be reached then may never be.
+            let _ = tokio::time::timeout(MEETING, link.meet(peers)).await;
         }
         Ok((link, opened, faults))
     }
@@ -247,7 +255,7 @@ pub(crate) fn fill_empty_store(
     Ok(())
 }
 
-/// How long a node tries to reach the others before it begins to live.
+/// How long a node that starts during the run tries to reach the others before it begins to live.
 const MEETING: Span = Span::from_secs(1);
 
 /// A distribution as a table of values, each as likely.

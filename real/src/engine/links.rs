@@ -78,6 +78,10 @@ impl Links {
         })
     }
 
+    pub(super) fn forget_slow_handshakes(&self) {
+        self.has_slow_handshake.store(false, Ordering::Relaxed);
+    }
+
     /// The link of one life of a node.
     pub(super) fn join(self: &Arc<Self>, me: NodeId, life: Life, limits: &Limits) -> io::Result<StreamLink> {
         let config = Config {

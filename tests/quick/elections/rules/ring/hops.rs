@@ -128,13 +128,15 @@ impl Hops {
         true
     }
 
-    /// One and a half round trips within the bounds of the parameters, unless the successor has long been silent.
+    /// One and a half round trips within the bounds of the parameters, but not beyond the time at which a silent successor
+    /// counts as down.
     fn timeout(&self, to: NodeId, now: Time) -> Duration {
         let Parameters { hop_timeout, election_timeout, attempts, .. } = self.parameters;
-        let is_down = now.since(self.silent_since[&to]) > election_timeout * u64::from(attempts);
+        let counts_as_down_at = self.silent_since[&to] + election_timeout * u64::from(attempts);
         match self.round_trips.get(&to) {
-            Some(round_trip) if !is_down => {
-                Duration::from_nanos(round_trip.as_nanos() * 3 / 2).clamp(hop_timeout, election_timeout)
+            Some(round_trip) if now < counts_as_down_at => {
+                let needed = Duration::from_nanos(round_trip.as_nanos() * 3 / 2);
+                needed.min(counts_as_down_at.since(now)).clamp(hop_timeout, election_timeout)
             }
             _ => hop_timeout,
         }

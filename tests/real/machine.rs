@@ -80,15 +80,20 @@ fn a_run_that_the_machine_freezes_violates_no_bound_and_no_condition() {
             )
         },
     );
-    for (name, run) in runs {
-        let entries =
-            |folder: PathBuf| std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
-        let scratch = || entries(fixture.path(&format!("{name}.tmp")));
-        within("the store of a node", || scratch().flat_map(entries).flat_map(entries).next());
-        signal(&fixture, run, Signal::STOP);
+    let entries =
+        |folder: PathBuf| std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
+    let store_of =
+        |name: &str| entries(fixture.path(&format!("{name}.tmp"))).flat_map(entries).flat_map(entries).next();
+    for (name, _) in runs {
+        within("the store of a node", || store_of(name));
     }
-    std::thread::sleep(Duration::from_millis(1_500));
-    runs.iter().for_each(|(_, run)| signal(&fixture, *run, Signal::CONT));
+    // A freeze before the time zero is no overload, so they repeat until the runs have removed their stores.
+    while runs.iter().any(|(name, _)| store_of(name).is_some()) {
+        runs.iter().for_each(|(_, run)| signal(&fixture, *run, Signal::STOP));
+        std::thread::sleep(Duration::from_millis(1_500));
+        runs.iter().for_each(|(_, run)| signal(&fixture, *run, Signal::CONT));
+        std::thread::sleep(Duration::from_millis(500));
+    }
     for (name, run) in runs {
         let code = fixture.end(run);
         let shown = fixture.read(&format!("{name}.log"));

@@ -10,13 +10,13 @@ use std::path::Path;
 use crate::fixture::Fixture;
 
 /// The model version that the digests belong to.
-const MODEL_VERSION: u32 = 27;
+const MODEL_VERSION: u32 = 28;
 
 /// For each scenario of `tests/golden/` its digests: all seeds of the first point, then of the next.
 const GOLDEN: [(&str, &[&str]); 12] = [
     ("cloud", &["ed92cf09047abfb6", "2cd3f99093799483", "706cc99e1ccc18b3", "42c3167ee50b94b5"]),
     ("raft", &["4e5d0461a45abd8a", "3b2d742bd3a8e83e"]),
-    ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "eab2fdd2847bb395", "f7932848f6abc997"]),
+    ("regions", &["c4280ba948bbb294", "6f6f4f6fa900e5c7", "8bd17099cfab6546", "00b4ba3a27bbd78f"]),
     ("documents", &["862fb295e9167976", "c9f50807575bcc93", "45231015315f6850", "7e3e5edd5297b5b9"]),
     ("chunks", &["7868a4348c4d92bc", "ae3344177db26ae7"]),
     ("network", &["a4be435e04db0ef8", "f26e5b55cc767e26"]),

@@ -62,7 +62,7 @@ pub use usage::Usage;
 
 /// The version of the simulator's model. Every change that moves a random draw or the order of events raises
 /// it. With the same model version, scenario and seed, a run has the same digest.
-pub const MODEL_VERSION: u32 = 27;
+pub const MODEL_VERSION: u32 = 28;
 
 /// The description of a world: its nodes, network, disks, clocks, CPUs, and its seed.
 #[derive(Clone, Debug, Default)]

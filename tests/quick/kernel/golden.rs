@@ -12,7 +12,7 @@ use crate::puppet::{Message, Puppet, at, joined, ms, run};
 
 /// The model version and, under it, the digests of the three worlds below.
 const GOLDEN: (u32, [(&str, u64); 3]) = (
-    27,
+    28,
     [
         ("phold", 0x7706_caf4_c524_b31b),
         ("a bad network", 0x8f40_5c57_73c7_df67),
